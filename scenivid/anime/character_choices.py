@@ -53,6 +53,13 @@ class CharacterChoices:
             values[key] = _parse_name(key, value) if key in NAMED_VALUES else _parse_colour(key, value)
         return cls(**values)
 
+    def __str__(self) -> str:
+        """The form that `parse` reads."""
+        chosen = {key: value for key, value in vars(self).items() if value is not None}
+        return ",".join(
+            f"{key}={one if key in NAMED_VALUES else _format_colour(one)}" for key, one in chosen.items()
+        )
+
     def __or__(self, other: CharacterChoices) -> CharacterChoices:
         """Override these choices with those that `other` makes."""
         return replace(self, **{key: value for key, value in vars(other).items() if value is not None})
@@ -76,3 +83,7 @@ def _parse_colour(key: str, text: str) -> Rgb:
         forms = "#RRGGBB, #RGB or a CSS name, such as #8D5A3C or teal"
         raise ConfigError(f"{key} must be a colour as {forms}, got {text!r}") from exc
     return red / 255, green / 255, blue / 255
+
+
+def _format_colour(rgb: Rgb) -> str:
+    return "#" + bytes(round(255 * min(max(channel, 0), 1)) for channel in rgb).hex().upper()

@@ -161,7 +161,8 @@ _SINGLE_VIDEO = ("start", "duration", "stream")
 _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
     "character": click.option(
         "--character", type=CharacterText(), multiple=True, metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
-        help="Choose how --faces anime draws the person at this point, or everyone; repeatable. The keys are"
+        help="Choose how --faces anime draws the person at this point in every shot, or everyone;"
+             " repeatable. The keys are"
              " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name; "
              + "; ".join(f"{key}, one of {', '.join(names)}" for key, names in NAMED_VALUES.items()) + "."),
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import math
 import sys
 import time
@@ -93,6 +94,8 @@ def render_video(
         report = stylize_video(source, output, settings, progress, pool=pool)
     for note in report.notes:
         terminal.say(note)
+    for character in report.characters:
+        terminal.say(f'--character "{character}"', "character", logging.DEBUG)
     if settings.look.is_default and (hint := _real_hint(report, settings)):
         terminal.say(hint)
     destination = "standard output" if str(output) == "-" else report.output

@@ -55,6 +55,7 @@ class SplitJob:
     def open_session(self, journal: Journal, context: WorkerContext, finalize: bool) -> Session:
         """Open a run that continues the progress in `journal`; with `finalize`, it completes the output."""
         journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
+        journal.job_folder = self.work_folder
         return Session(self.source, self.output, self.settings, journal, cache=context.cache)
 
 
@@ -122,6 +123,7 @@ def stylize_in_parts(
         frames_expected=last.frames + lost,
         frames_lost=lost,
         effects=last.effects,
+        characters=last.characters,
     )
 
 

@@ -113,7 +113,13 @@ def build(request: Request) -> Chain:
     resolved["models"] = identify_models(settings, style, resolved, plan.matte, request.first_models)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
     backend, fallback = _backend(request, plan, models, shots)
-    persons = persons_stage(request, plan, backend, landmarks, faces)
+    persons = None
+    characters: tuple[str, ...] = ()
+    if landmarks is not None:
+        from scenivid.engine.casting import cast_people
+
+        survey, faces, characters = cast_people(request, plan, landmarks, faces)
+        persons = persons_stage(request, plan, backend, landmarks, faces, survey)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
     # Batches get their cuts while they are grouped.
     scan: list[Stage] = [] if plan.tensors else [Analyse(backend)]
@@ -130,6 +136,7 @@ def build(request: Request) -> Chain:
         plan.stages_per_thread,
         fallback,
         Delay(partial(LookAhead, block), request.work_folder) if block else None,
+        characters,
     )
 
 

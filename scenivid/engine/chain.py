@@ -56,6 +56,8 @@ class Chain:
     """For batches on a GPU."""
     delay: Delay | None = None
     """For a colour memory that looks ahead."""
+    characters: tuple[str, ...] = ()
+    """As in `Report`."""
 
     @property
     def stored(self) -> bool:

@@ -1,23 +1,31 @@
-"""Applies `--keep-face` and `--character` to the faces that a run tracks, by matching them to `FacePath`s."""
+"""Applies `--keep-face` and `--character` to the faces that a run tracks.
+
+Within the shot of a point, its `FacePath` says which face is meant. In other shots, a `--character` applies
+to the faces with the same role. `--keep-face` doesn't, because a wrong match would show a real face.
+"""
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from functools import reduce
+from operator import or_
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.survey import Survey
 from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
+from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import HeadPlace
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 
-_ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it loses these choices"}
+_ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it may lose these choices"}
 """What becomes of each option's face if it returns after the search was given up."""
 
 
@@ -29,6 +37,7 @@ class _Target:
     path: FacePath
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
+    role: int | None = None
 
 
 @dataclass(frozen=True)
@@ -59,7 +68,7 @@ class ChosenFaces:
                 )
             point = FacePoint.parse(text, settings.start)
             try:
-                path = cache.face_path(reader.info.path, point, settings.reading)
+                path = cache.face_path(reader.info.path, point, settings.reading, settings.lut)
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc
             return _Target(option, path, reader.info.start)
@@ -74,11 +83,25 @@ class ChosenFaces:
                 characters.append((target("--character", point), choices))
         return cls(kept, everyone, characters, notes)
 
-    def choose(self, pts: Fraction, head: HeadPlace) -> CharacterChoices | None:
+    def assign_roles(self, survey: Survey, parser: Parser) -> tuple[ChosenFaces, Survey]:
+        """Find each point's person in a survey, and add those whom it has missed."""
+        characters = []
+        for target, choices in self.characters:
+            survey, role = survey.include(target.path.read_appearance(parser))
+            characters.append((replace(target, role=role), choices))
+        return replace(self, characters=characters), survey
+
+    def choose_for_role(self, role: int | None) -> CharacterChoices:
+        """The choices for a person, outside the shots of the points."""
+        own = (choices for target, choices in self.characters if role is not None and target.role == role)
+        return reduce(or_, own, self.everyone)
+
+    def choose(self, pts: Fraction, head: HeadPlace, role: int | None = None) -> CharacterChoices | None:
         """The choices for everyone, overridden field by field by those for this head; None if it is kept.
 
         Args:
             pts: the frame's timestamp in the source, in seconds.
+            role: as in `Person`.
         """
         place = FacePlace.around(head)
 
@@ -88,11 +111,9 @@ class ChosenFaces:
 
         if any(map(is_meant, self.kept)):
             return None
-        chosen = self.everyone
-        for target, choices in self.characters:
-            if is_meant(target):
-                chosen |= choices
-        return chosen
+        elsewhere = [one for one in self.characters if self._find(one[0], pts) is None]
+        chosen = replace(self, characters=elsewhere).choose_for_role(role)
+        return reduce(or_, (choices for target, choices in self.characters if is_meant(target)), chosen)
 
     def _find(self, target: _Target, pts: Fraction) -> Sighting | None:
         """The face in this frame, with a note if it was lost within its shot."""

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
+from functools import partial
 from itertools import count
 from math import hypot, inf
 from pathlib import Path
@@ -28,12 +29,17 @@ from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
 from scenivid.perception.faces.identity import ChosenFace, read_appearance
+from scenivid.perception.faces.roster import Appearance
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker, is_same_size
+from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.analyse.shot_end import ShotEnd
+from scenivid.video.colour_conversion import ColourConversion
+from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, scan_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
@@ -105,7 +111,9 @@ class Sighting:
 class FaceSearch:
     """The faces in one frame of a source, each of which can be followed through its shot."""
 
-    def __init__(self, source: Path, time_s: Fraction, reading: ReadSettings) -> None:
+    def __init__(
+        self, source: Path, time_s: Fraction, reading: ReadSettings, lut: Path | None = None
+    ) -> None:
         """Search the first frame that begins `time_s` or more after the source's first.
 
         Raises:
@@ -121,11 +129,19 @@ class FaceSearch:
         self._scan = _cached_scan(source, reading)
         with self._open(time_s) as reader:
             self._info = reader.info
-            self._frame = next(reader.sdr_clips(1))
+            self._colour = ColourConversion(reader.info, lut=lut)
+            self._frame = next(self._read(reader))
         self.time_s = self._frame.pts[0] - self._info.start
         canvas = Canvas.of(self._frame)
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
         self.places = {track.number: FacePlace.of(track.face, canvas.size) for track in self._tracks}
+
+    def read_appearance(self, number: int, parser: Parser) -> Appearance:
+        """What a face is matched to the people of the whole video by."""
+        track = next(one for one in self._tracks if one.number == number)
+        canvas = Canvas.of(self._frame)
+        parts = parse_head(parser, canvas, track.face, FINE_GRID)
+        return Appearance.read(Head(track.face, canvas, parts, track.grid), track.has_mesh)
 
     def follow(self, number: int, direction: int) -> Iterator[Sighting]:
         """Yield a face in each later (1) or earlier (−1) frame, until its shot ends or it is lost."""
@@ -179,7 +195,7 @@ class FaceSearch:
                 return
             try:
                 with self._open(start, end - start) as reader:
-                    clips = [clip for clip in reader.sdr_clips(1) if clip.pts != self._frame.pts]
+                    clips = [clip for clip in self._read(reader) if clip.pts != self._frame.pts]
             except InputError:  # the source has ended, or has damage that the run reports
                 return
             while clips:
@@ -190,18 +206,22 @@ class FaceSearch:
             reader = open_video(self._source, start=start or None, duration=duration, how=self._reading)
         else:
             reader = open_scanned(self._scan, start, settings=self._reading, duration=duration)
-        info = reader.info
-        reader.size = working_size(info.height, round(info.width * info.sample_aspect), _TRACKING_SIDE)
+        reader.size = tracking_size(reader.info)
         return reader
+
+    def _read(self, reader: VideoReader) -> Iterator[Clip]:
+        return map(self._colour.before, reader.clips(1)) if self._colour.changes else reader.sdr_clips(1)
 
 
 class FacePath:
     """Where a chosen face is in each frame. It is tracked only as far as it is asked for; not thread-safe."""
 
-    def __init__(self, source: Path, point: FacePoint, reading: ReadSettings) -> None:
+    def __init__(
+        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None = None
+    ) -> None:
         """Raise `ConfigError` if there is no face at the point, and `CheckpointError` without the models."""
         try:
-            search = FaceSearch(source, point.time_s, reading)
+            search = FaceSearch(source, point.time_s, reading, lut)
         except InputError as exc:
             raise ConfigError(f"{point}: {exc}") from exc
         distances = {number: place.distance(point) for number, place in search.places.items()}
@@ -213,6 +233,7 @@ class FacePath:
             raise ConfigError(f"{point}: there is no face at that point; {advice}")
         number = min(distances, key=distances.__getitem__)
         self.point = point
+        self.read_appearance = partial(search.read_appearance, number)
         self._sightings = deque([Sighting(search.time_s, search.places[number])])
         self._earlier = search.follow(number, -1)
         self._later = search.follow(number, 1)
@@ -246,6 +267,11 @@ class FacePath:
         if abs(time_s - end.time_s) > _LONGEST_ABSENCE_S:
             return None
         return f"the face is out of sight {side} {float(end.lost_s):.2f} s"
+
+
+def tracking_size(info: VideoInfo) -> tuple[int, int]:
+    """The height and width at which faces are found apart from a run, with square pixels."""
+    return working_size(info.height, round(info.width * info.sample_aspect), _TRACKING_SIDE)
 
 
 _cached_scan = cached_by_file(scan_video, 2)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
+from math import floor
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
@@ -34,6 +35,12 @@ class FacePoint:
             if max(x, y) <= 1 and time_s is not None and time_s <= OPTIONS["start"].maximum:
                 return cls(x, y, time_s)
         raise ConfigError(f"expected a point of the frame, such as 40%,30% or 40%,30%@1:05; got {text!r}")
+
+    @classmethod
+    def rounded(cls, x: float, y: float, time_s: Fraction | float) -> FacePoint:
+        """A short point within the frame. Rounding the time up would select the next frame."""
+        x, y = (round(min(max(float(fraction), 0), 1), 3) for fraction in (x, y))
+        return cls(x, y, Fraction(floor(1000 * time_s), 1000))
 
     def __str__(self) -> str:
         return f"{100 * self.x:g}%,{100 * self.y:g}%@{float(self.time_s):.10g}"

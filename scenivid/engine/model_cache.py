@@ -93,12 +93,14 @@ class ModelCache:
                 del self._entries[unused]
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
-    def face_path(self, source: Path, point: FacePoint, reading: ReadSettings) -> FacePath:
+    def face_path(
+        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None = None
+    ) -> FacePath:
         """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
         from scenivid.engine.face_paths import FacePath
 
         return self._once(
-            (source, stat_digest(source), point, reading), lambda: FacePath(source, point, reading)
+            (source, stat_digest(source), point, reading, lut), lambda: FacePath(source, point, reading, lut)
         )
 
     def _load(self, settings: RunSettings, device: torch.device | str | None, precision: str) -> Stylizer:

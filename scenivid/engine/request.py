@@ -71,3 +71,5 @@ class Request:
     """Whether a `PrestylizedSource` is the source itself, whose own flicker is to be removed."""
     work_folder: Path | None = None
     """Where frames may wait on the disk; None for the system's temporary folder."""
+    job_folder: Path | None = None
+    """What all workers and passes of a job share, and is deleted with it; None if there is only one pass."""

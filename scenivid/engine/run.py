@@ -66,6 +66,8 @@ class Report:
     """Time taken to locate and track painted keyframes before the first frame was rendered."""
     effects: tuple[str, ...] = ()
     """The effects that found something to draw, such as "faces" and "sky"."""
+    characters: tuple[str, ...] = ()
+    """The people whom the survey of the whole source has found, each as a value of `--character`."""
 
     def __post_init__(self) -> None:
         former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
@@ -97,6 +99,7 @@ class Report:
             "output": str(self.output),
             "notes": list(self.notes),
             "effects": list(self.effects),
+            "characters": list(self.characters),
             "timings": self.timings,
         }
         return values | ({"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {})
@@ -188,6 +191,7 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
         frames_expected=frames + session.frames_lost,
         frames_lost=session.frames_lost,
         effects=session.applied_effects,
+        characters=session.characters,
     )
 
 

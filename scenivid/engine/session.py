@@ -122,6 +122,10 @@ class Session:
         return tuple(effect.name for effect in EFFECTS if effect.name in self._outcomes.applied)
 
     @property
+    def characters(self) -> tuple[str, ...]:
+        return self._chain.characters
+
+    @property
     def frames_lost(self) -> int:
         return self._reader.frames_lost
 
@@ -242,6 +246,7 @@ class Session:
             colour_memory=not earlier or COLOUR_MEMORY in earlier,
             own_flicker=self._own_flicker,
             work_folder=None if is_standard_output(output) else self._journal.folder,
+            job_folder=self._journal.job_folder or (self._journal.folder if self._settings.resume else None),
         )
 
     def _list_resolved(self) -> dict[str, Any]:

@@ -29,7 +29,9 @@ class ShotAnalyser:
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
         self._shots = shots = ShotTracker(transitions=True)
         backend = PlaneBackend(plan.format, shots)
-        self._persons = persons_stage(request, plan, backend, face_models([]) if plan.effects.faces else None)
+        models = face_models([]) if plan.effects.faces else None
+        self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
+        self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects)
@@ -61,6 +63,7 @@ class ShotAnalyser:
             self._sky.state() if self._sky else None,
             self._shots.transitions,
             persons.for_preview() if persons else None,
+            self._survey,
         )
 
     def state(self) -> list[object]:

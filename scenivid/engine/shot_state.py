@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from scenivid.anime.drawing.exposure import Adaptation
+    from scenivid.anime.survey import Survey
     from scenivid.effects.sky.layer import SkyState
     from scenivid.stages.analyse.transitions import TransitionDetector
     from scenivid.stages.persons.stage import PersonsState
@@ -24,3 +25,5 @@ class ShotState:
     """Whether a transition or a change of light is under way."""
     persons: PersonsState | None = None
     """Where people are, their beards and glasses, and their paints without the user's choices."""
+    survey: Survey | None = None
+    """The people of the whole source, to whose roles `persons` refers."""

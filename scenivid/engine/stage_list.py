@@ -31,6 +31,7 @@ from scenivid.styles.interface import UpscalingStylizer
 from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
+    from scenivid.anime.survey import Survey
     from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
@@ -131,6 +132,7 @@ def persons_stage(
     backend: Backend[Any],
     models: PeopleModels | None,
     faces: ChosenFaces | None = None,
+    survey: Survey | None = None,
 ) -> FollowPersons | None:
     """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
     if models is None:
@@ -146,12 +148,13 @@ def persons_stage(
     bodies = BodyFinder(models) if models.has_bodies else None
     return FollowPersons(
         backend,
-        PeopleTracker(models, people_parser.people_parser(_parses_in_bf16(request, plan))),
+        PeopleTracker(models, host_parser(request, plan), survey.roster if survey else ()),
         mixer=PaintMixer(colour_estimator(), automatic, bodies) if has_paints else None,
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
         workers=plan.workers,
+        roles=survey.roles if survey else (),
     )
 
 
@@ -187,6 +190,11 @@ def composite_stage(
         first_sky=request.shot.sky,
         face_models_note=face_models_note,
     )
+
+
+def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
+    """The people parser with which a run looks at heads."""
+    return people_parser.people_parser(_parses_in_bf16(request, plan))
 
 
 def _parses_in_bf16(request: Request, plan: Plan) -> bool:

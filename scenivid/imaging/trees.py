@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar, cast
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 Tree = TypeVar("Tree")
 """A value, or nested tuples and dataclasses of values."""
@@ -40,6 +41,11 @@ def map_leaves(function: Callable[..., Any], tree: Tree, *others: Tree) -> Tree:
 def blend_leaves(before: Tree, after: Tree, share: float) -> Tree:
     """The tree whose values lie a share of the way from one tree's to another's."""
     return map_leaves(lambda old, new: old + share * (new - old), before, after)
+
+
+def average_leaves(trees: Sequence[Tree], weights: ArrayLike) -> Tree:
+    """The tree of the weighted means of several trees' values."""
+    return map_leaves(lambda *values: np.average(values, 0, np.asarray(weights, float)), *trees)
 
 
 def _branches(tree: object) -> Iterable[object] | None:

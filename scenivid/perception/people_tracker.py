@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -16,7 +16,8 @@ from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse_head
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
-from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
+from scenivid.perception.faces.roster import Appearance, KnownPerson, match_person
+from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -26,6 +27,8 @@ _LARGEST_STEP = 0.5
 """Of a `Fader` within a shot, however low the frame rate."""
 _JUMP = 1.0
 """The `FaceTrack.surprise` from which a lost track may have been found on a neighbour."""
+_IN_DOUBT = 0.5
+"""The `Accessories.doubt` from which a face is matched to the roster again."""
 _NO_FRAME = Canvas(np.empty((0, 0), np.float32), np.empty((2, 0, 0), np.float32), RGB_MATRIX)
 """Replaces the frame of a head that waits to be drawn, since a canvas takes up to 100 MB."""
 
@@ -86,6 +89,9 @@ class PeopleTracker:
 
     models: PeopleModels
     parser: Parser
+    roster: Sequence[KnownPerson] = ()
+    """The people of the whole video, if it has been surveyed."""
+    most_faces: int = MOST_FACES
 
     def track(
         self,
@@ -104,7 +110,9 @@ class PeopleTracker:
             one.track.expire() if handover.content or one.replaced else one.track
             for one in before.faces.values()
         ]
-        tracks = FaceTracker(self.models, source, motion, now.step).follow(tracks, detections)
+        tracks = FaceTracker(self.models, source, motion, now.step, self.most_faces).follow(
+            tracks, detections
+        )
         faces = {}
         heads = {}
         for track in tracks:
@@ -119,12 +127,13 @@ class PeopleTracker:
             for number, one in faces.items()
         }
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
+        for index, one in enumerate(persons):
+            if one.track is not None:
+                taken = {other.role for other in persons if other is not one and not other.unseen_s}
+                persons[index] = self._examine(one, faces[one.track], heads[one.track], now, taken)
         return replace(
             now,
-            persons=tuple(
-                one if one.track is None else _check_accessories(one, faces[one.track], heads[one.track], now)
-                for one in persons
-            ),
+            persons=tuple(persons),
             faces=faces,
             has_small_faces=any(one.unit < SMALLEST_UNIT for one in detections),
             heads={number: head.with_frame(_NO_FRAME) for number, head in heads.items()},
@@ -137,10 +146,17 @@ class PeopleTracker:
         )
         return parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
 
-
-def _check_accessories(person: Person, seen: Observation, head: Head, now: People) -> Person:
-    has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
-    known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
-    if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
-        known = known.add_view(head, seen.track.has_mesh, now.time_s)
-    return replace(person, accessories=known.decide(now.step, afresh=seen.replaced > 0))
+    def _examine(
+        self, person: Person, seen: Observation, head: Head, now: People, taken: Collection[int | None]
+    ) -> Person:
+        """Decide who somebody is, given the roles of the other faces, and what they wear."""
+        has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
+        known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
+        role = person.role
+        if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
+            is_open = role is None or person.doubt or known.doubt.max() > _IN_DOUBT
+            if self.roster and is_open:
+                role = match_person(self.roster, Appearance.read(head, seen.visibility.mesh.on), taken, role)
+                known = known.adopt(None if role is None else self.roster[role].accessories)
+            known = known.add_view(head, seen.track.has_mesh, now.time_s)
+        return replace(person, role=role, accessories=known.decide(now.step, afresh=seen.replaced > 0))

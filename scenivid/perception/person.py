@@ -84,13 +84,15 @@ class Person:
     """Time since their face was seen."""
     doubt: float = 0.0
     """The share of their earlier views that this frame discounts, because it may show somebody else."""
+    role: int | None = None
+    """Their index among the people of the whole video; None unless they have been matched to one."""
 
     def see(self, track: int, place: HeadPlace, replaced: float, elapsed_s: float) -> Person:
         """The person in a frame that shows their face. A transition has `replaced` a share of the shot."""
         doubt = _MOST_DOUBT * ramp(self.unseen_s, *_SOMEBODY_ELSE_S)
         # A new track may be a neighbour's. Those of a preview are new too, but nobody was out of sight.
         accessories = self.accessories.question(track != self.track and self.unseen_s > elapsed_s)
-        return Person(self.number, place, track, accessories, doubt=max(doubt, replaced))
+        return Person(self.number, place, track, accessories, doubt=max(doubt, replaced), role=self.role)
 
     def move(self, motion: PlaneMotion | None, matte: Matte | None, elapsed_s: float) -> Person:
         """Follow a head without its face. At the border, it waits for as long as the body shows."""

@@ -4,20 +4,24 @@ from __future__ import annotations
 
 from dataclasses import asdict
 from fractions import Fraction
-from math import floor
 from pathlib import Path
 from typing import Any
 
+from scenivid.anime.survey import Survey
 from scenivid.engine.face_point import FacePoint, list_points
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
+from scenivid.perception.faces.roster import match_person
+from scenivid.perception.people_parser import people_parser
 from scenivid.ui.choices import Choices
 
 
 def describe_faces(
-    source: Path, time_s: Fraction, choices: Choices, cache: ModelCache
+    source: Path, time_s: Fraction, choices: Choices, cache: ModelCache, survey: Survey
 ) -> list[dict[str, Any]]:
     """Describe the faces in a frame, from left to right, and which of `choices.face_points` mean each.
+
+    A point of `choices.character` in another shot means a face if both have the same role in `survey`.
 
     Raises:
         CheckpointError: the face models are missing.
@@ -26,17 +30,21 @@ def describe_faces(
     from scenivid.engine.face_paths import FaceSearch
 
     reading = StylizeSettings("none", tone_map=choices.tone_map or "auto").reading
-    places = FaceSearch(source, time_s, reading).places.values()
-    sightings = {
-        point: cache.face_path(source, FacePoint.parse(point), reading).at(time_s)
-        for point in choices.face_points
-    }
-    rounded_s = Fraction(floor(1000 * time_s), 1000)  # rounding up would select the next frame
+    search = FaceSearch(source, time_s, reading)
+    paths = {point: cache.face_path(source, FacePoint.parse(point), reading) for point in choices.face_points}
+    sightings = {point: path.at(time_s) for point, path in paths.items()}
+    elsewhere = {}
+    for text in list_points(None, choices.character):
+        if sightings[text] is None:
+            survey, elsewhere[text] = survey.include(paths[text].read_appearance(people_parser(True)))
     faces = []
-    for place in sorted(places, key=lambda place: place.x):
-        point = FacePoint(_round_position(place.x), _round_position(place.y), rounded_s)
+    for number, place in sorted(search.places.items(), key=lambda item: item[1].x):
+        point = FacePoint.rounded(place.x, place.y, time_s)
         chosen_by = [text for text, seen in sightings.items() if seen and seen.is_same_face(place)]
         kept_by = [text for text in chosen_by if text in (choices.keep_face or ())]
+        if elsewhere:
+            role = match_person(survey.roster, search.read_appearance(number, people_parser(True)))
+            chosen_by = [*(text for text, other in elsewhere.items() if other == role), *chosen_by]
         faces.append({**asdict(place), "point": str(point), "chosen_by": chosen_by, "kept_by": kept_by})
     return faces
 
@@ -48,8 +56,3 @@ def reach_chosen_faces(
     points = list_points(settings.keep_face, settings.character) if settings.effects.faces else []
     paths = (cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points)
     return all(path.reach(time_s, deadline) for path in paths)
-
-
-def _round_position(fraction: float) -> float:
-    """Round to a tenth of a percent, within the frame."""
-    return round(min(max(fraction, 0), 1), 3)

@@ -1,7 +1,8 @@
 """Analyses a shot up to the frame of a preview, so that the preview has the sky and the light of the result.
 
-A run decides both from all earlier frames of the shot. They are analysed here in the run's size and pixel
-format, in slices of time. Each slice leaves a checkpoint from which other previews can continue.
+A run decides both from all earlier frames of the shot, and its people from a survey of the whole source. The
+frames are analysed here in the run's size and pixel format, in slices of time. Each slice leaves a checkpoint
+from which other previews can continue.
 """
 
 from __future__ import annotations
@@ -10,9 +11,11 @@ import time
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from math import ceil, floor
+from math import ceil, floor, inf
 from typing import Any
 
+from scenivid.anime.survey import Survey
+from scenivid.effects.layers import face_models
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.model_cache import ModelCache
@@ -21,6 +24,8 @@ from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
+from scenivid.engine.stage_list import host_parser
+from scenivid.engine.surveyor import Surveyor, can_survey
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at, with_tone_map
@@ -32,6 +37,8 @@ _CHECKPOINTS = 24
 """Checkpoints that stay in memory; each has the planes of a frame."""
 _CHECKPOINTS_PER_KEY = 16
 """Those of one source and its settings. They are spread evenly, so that scrubbing back repeats little."""
+_SURVEYS = 4
+"""Surveys of sources that stay in memory."""
 _CUT_SEARCH_S = 2.5
 """Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search. It divides the
 five seconds that the timeline searches at a time, so that those frames aren't decoded again."""
@@ -91,6 +98,7 @@ class LeadIn:
         self._checkpoints: list[_Checkpoint] = []
         """From the least to the most recently used."""
         self._analysis: _Analysis | None = None
+        self._surveyors: dict[Hashable, Surveyor] = {}
 
     def close(self) -> None:
         """Close the source of an unfinished analysis. Its checkpoints stay."""
@@ -108,26 +116,47 @@ class LeadIn:
             settings: those of the run, with its `start` and `size`.
             deadline: the `time.monotonic` at which to stop; None analyses nothing.
         """
+        if (survey := self.survey(source, settings, deadline)) is None:
+            return ShotState(), 0.0
         settings = _analysis_settings(settings, time_s)
-        request = Request(
-            RunSettings.of(settings),
-            (source.height, source.width),
-            model_cache=self._models,
-            still=source.still,
-        )
+        unanalysed = ShotState(survey=survey)
+        request = replace(self._request(source, settings), shot=unanalysed)
         if settings.effects.sky is None and plan_on_host(request).drawing is None:
-            return ShotState(), 1.0
+            return unanalysed, 1.0
         key = source.path, stat_digest(source.path), settings, settings.model
         earlier = [one for one in self._checkpoints if one.key == key and one.time_s <= time_s]
         last = max(earlier, key=lambda one: one.time_s, default=None)
         if deadline is not None and (last is None or last.time_s < time_s):
             last = self._advance(source, request, key, last, time_s, deadline)
         if last is None:
-            return ShotState(), 0.0
+            return unanalysed, 0.0
         self._remember(last)
         if last.time_s < time_s:
-            return ShotState(), float((last.time_s - last.began_s) / (time_s - last.began_s))
+            return unanalysed, float((last.time_s - last.began_s) / (time_s - last.began_s))
         return last.shot, 1.0
+
+    def survey(
+        self, source: SourceFile, settings: StylizeSettings, deadline: float | None = inf
+    ) -> Survey | None:
+        """The people of the whole source, as a run casts them; None if they aren't known by the deadline."""
+        if source.still or not settings.effects.faces or (models := face_models([], daily=True)) is None:
+            return Survey()
+        request = self._request(source, settings)
+        parser = host_parser(request, plan_on_host(request))
+        key = source.path, stat_digest(source.path), settings.reading, parser, *models.files
+        if key not in self._surveyors:
+            with open_at(source, None) as reader:
+                reader.info = with_tone_map(reader.info, settings.reading.tone_map)
+            if not can_survey(reader):
+                return Survey()
+            self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
+            self._surveyors[key] = Surveyor(reader, request.settings, models, parser)
+        surveyor = self._surveyors[key]
+        return surveyor.survey if deadline is None else surveyor.advance(deadline)
+
+    def _request(self, source: SourceFile, settings: StylizeSettings) -> Request:
+        size = source.height, source.width
+        return Request(RunSettings.of(settings), size, model_cache=self._models, still=source.still)
 
     def _advance(
         self,

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
+from scenivid.anime.survey import Survey
 from scenivid.engine.face_point import list_points
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
@@ -23,6 +24,7 @@ from scenivid.engine.shot_state import ShotState
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividError
 from scenivid.machine.cores import release_memory
+from scenivid.options import DEFAULT_STYLE
 from scenivid.pixels import Clip
 from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
 from scenivid.ui.face_picker import describe_faces, reach_chosen_faces
@@ -200,7 +202,9 @@ class StillRenderer:
         self._download_models(StylizeSettings(faces="anime"))
         with self._lock.hold(), _without_folders({"source": source.path}):
             time_s = _time_of(self._frame(source, at, LONG_SIDE, choices.tone_map), source)
-            return describe_faces(source.path, time_s, choices, self._models)
+            settings = StylizeSettings(DEFAULT_STYLE, tone_map=choices.tone_map or "auto")
+            survey = self._lead_in.survey(source, settings) if list_points(None, choices.character) else None
+            return describe_faces(source.path, time_s, choices, self._models, survey or Survey())
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
         """Stylize a camera frame from JPEG to JPEG. The future raises the same errors as `still`."""

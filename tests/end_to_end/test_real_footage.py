@@ -13,8 +13,6 @@ from scenivid import evaluate_flicker
 REFERENCES = Path(__file__).with_name("references")
 LIMITS = {"flicker": 2, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
 """Those of the verdict, which come from controls and not from our results. Never raise them."""
-KNOWN_FAULTS = {("fixed-camera", "anime"): {"drift_worst"}}
-"""A shadow in the first frame is taken for a moustache, which later views remove."""
 
 
 @pytest.mark.parametrize("style", ["anime", "scene"])
@@ -26,7 +24,7 @@ def test_a_drawing_neither_flickers_nor_drifts_nor_lags(clip, style, run_in_base
     report = evaluate_flicker(source, result, quick=True, device="cpu")
     assert report.fault is None
     exceeded = {key for key, limit in LIMITS.items() if report.value(key) > limit}
-    assert exceeded <= KNOWN_FAULTS.get((clip, style), set()), report.verdict
+    assert not exceeded, report.verdict
 
 
 def test_most_popping_is_removed_when_every_frame_is_drawn(run_in_base, tmp_path):

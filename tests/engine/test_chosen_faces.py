@@ -17,8 +17,10 @@ from scenivid.effects.people import layer
 from scenivid.engine import StylizeSettings, face_paths, session, stylize
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.stream import FrameStylizer
+from scenivid.engine.surveyor import Surveyor
 from scenivid.errors import ConfigError
 from scenivid.perception.faces import identity
+from scenivid.perception.faces.roster import Appearance, match_person
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.perception.person import HeadPlace, Person
 from scenivid.stages.shots import SegmentLengths
@@ -35,6 +37,7 @@ class Disc:
     def __init__(self, colour, centre):
         self.colour, self.number = colour, 2 * round(centre[0] / 40) + colour
         self.face = SimpleNamespace(centre=centre, unit=5, look=np.eye(3)[[colour]])
+        self.appearance = Appearance(None, np.zeros((3, 2, 4)), np.zeros(3), tone=10.0 * colour)
 
 
 def find_discs(canvas):
@@ -65,14 +68,32 @@ def chosen():
 
 
 @pytest.fixture
-def drawn(tmp_path, monkeypatch, chosen):
+def surveyed():
+    """The timestamps of the frames that the runs of `drawn` have surveyed."""
+    return []
+
+
+@pytest.fixture
+def drawn(tmp_path, monkeypatch, chosen, surveyed):
     """Runs a clip in which the red disc moves, and returns the discs that each frame would draw."""
     write_clip(tmp_path / "in.mkv")
     seen = {}
 
     def track(tracker, before, canvas, *_):
         discs = find_discs(canvas)
-        return People(tuple(Person(one.colour, HeadPlace.of(one.face, canvas.size)) for one in discs))
+        return People(
+            tuple(
+                Person(
+                    one.colour,
+                    HeadPlace.of(one.face, canvas.size),
+                    role=match_person(tracker.roster, one.appearance),
+                )
+                for one in discs
+            )
+        )
+
+    def read_appearance(search, number, parser):
+        return next(one.appearance for one in search._tracks if one.number == number)
 
     def draw(faces, scene):
         choices = scene.cast.choices
@@ -94,6 +115,8 @@ def drawn(tmp_path, monkeypatch, chosen):
         monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
     monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))
     monkeypatch.setattr(face_paths.FaceTracker, "follow", lambda tracker, before, found: found)
+    monkeypatch.setattr(face_paths.FaceSearch, "read_appearance", read_appearance)
+    monkeypatch.setattr(Surveyor, "_view_frame", lambda surveyor, clip: surveyed.append(clip.pts[0]) or [])
     monkeypatch.setattr(face_paths, "_CHUNK_FRAMES", 4)
     monkeypatch.setattr(layer.Faces, "__call__", draw)
     return run
@@ -177,13 +200,39 @@ def test_a_point_survives_being_printed():
 
 
 @pytest.mark.parametrize("render", [stop_and_resume, partial(stylize_in_parts, pool=InlinePool())])
-def test_choices_for_a_face_override_those_for_everyone_within_its_shot(drawn, chosen, monkeypatch, render):
+def test_choices_for_a_face_override_those_for_everyone_in_every_shot(drawn, chosen, monkeypatch, render):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
     drawn(character=["50%,25%@0:01:design=sharp", "eyes=#0000FF,design=round", "design=soft"], render=render)
     assert len(chosen) == 2 * 18
-    for (index, colour), choices in chosen.items():
-        design = "sharp" if colour == RED and index in range(*CUTS) else "soft"
+    for (_, colour), choices in chosen.items():
+        design = "sharp" if colour == RED else "soft"
         assert choices == CharacterChoices(eyes=(0, 0, 1), design=design)
+
+
+def test_a_point_wins_within_its_shot_and_the_later_one_elsewhere(drawn, chosen):
+    drawn(character=["50%,25%@1:design=sharp,beard=full", "72%,25%@1.6:design=round"])
+    assert [chosen[index, RED].design for index in (0, 10, 16)] == ["round", "sharp", "round"]
+    assert {chosen[index, RED].beard for index in range(18)} == {"full"}
+    assert chosen[0, GREEN] == CharacterChoices()
+
+
+@pytest.mark.parametrize("render", [stop_and_resume, partial(stylize_in_parts, pool=InlinePool())])
+def test_a_job_is_surveyed_once_and_an_excerpt_in_the_same_frames(
+    drawn, surveyed, monkeypatch, render, tmp_path
+):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
+    drawn(character="design=soft", render=render)
+    assert surveyed == [Fraction(frame, 10) for frame in range(1, 18, 3)]
+    assert not list(tmp_path.rglob("*.states"))
+    drawn(start=Fraction(16, 10), overwrite=True)
+    assert surveyed[6:] == surveyed[:6]
+
+
+def test_real_faces_and_single_frames_need_no_survey(drawn, surveyed, tmp_path):
+    drawn(faces="keep", glow=0.5)
+    write_clip(tmp_path / "in.mkv", frames=1)
+    drawn(overwrite=True)
+    assert not surveyed
 
 
 def test_a_kept_face_gets_no_choices(drawn, chosen):
@@ -194,6 +243,7 @@ def test_a_kept_face_gets_no_choices(drawn, chosen):
 def test_a_character_is_parsed_whatever_its_case_and_spaces():
     choices = CharacterChoices(skin=(1, 0, 0.2), hair=(0, 0, 0), design="soft")
     assert parse_character("4%,3%@1:05: Skin=#fF0033, hair=000000,design=Soft") == ("4%,3%@1:05", choices)
+    assert str(choices) == "skin=#FF0033,hair=#000000,design=soft"
 
 
 @pytest.mark.parametrize(

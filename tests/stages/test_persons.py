@@ -15,8 +15,10 @@ from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
+from scenivid.anime.faces.cast import Role
 from scenivid.anime.paints.matte import doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.painting import PaintMixer
+from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
@@ -70,6 +72,7 @@ class Shot:
     def __init__(self, margin=1.0, automatic=True, **options):
         self.margin, self.number = margin, 0
         self.visibility = REDRAWN
+        self.role = 0 if "roles" in options else None
         backend = SimpleNamespace(upload=lambda images: images[0])
         self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic, self), **options)
 
@@ -82,11 +85,8 @@ class Shot:
             for number, face in found.items()
         }
         now = before.advance_clock(time_s)
-        return replace(
-            now,
-            faces=faces,
-            persons=assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s),
-        )
+        persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
+        return replace(now, faces=faces, persons=[replace(one, role=self.role) for one in persons])
 
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
@@ -164,6 +164,21 @@ def test_an_estimated_paint_waits_for_a_redrawn_face_and_then_stays(skin, at_fir
     for shot.visibility in Visibility(), REDRAWN, Visibility():
         opacities.append(shot.film(Figure(), frames=14).frame.paints.skin.opacity.max())
     assert opacities == pytest.approx([at_first, 1, 1], abs=0.1)
+
+
+def test_a_role_has_one_paint_whatever_a_shot_suggests_and_night_stays_night():
+    roles = [Role(Complexion(5.0, np.array([0.5, 0.2, 0.1])))]
+    shots = [Shot(roles=roles).film(Figure(tone=tone, shade=shade)) for tone, shade in ((3, 0.7), (6, 1.0))]
+    first, second = (np.array(shot.stage.state().paints.persons[0].swatches.paints) for shot in shots)
+    assert abs((first - second) @ LUMA).max() < 2 / 255
+    assert first[0] @ LUMA == pytest.approx(roles[0].complexion.skin @ LUMA, abs=4 / 255)
+    assert Shot(roles=roles).film(Figure(tone=5), light=0.15).face() @ LUMA < 0.6 * shots[0].face() @ LUMA
+
+
+def test_a_role_is_painted_before_its_face_is_redrawn():
+    shot = Shot(roles=[Role(Complexion(7.0))])
+    shot.visibility = Visibility()
+    assert shot.film(Figure(tone=7)).frame.paints.skin.opacity.max() > 0.9
 
 
 def test_an_unsure_estimate_keeps_the_filmed_lightness():

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from scenivid.anime.character_choices import Beard, CharacterChoices
+from scenivid.anime.faces.cast import Role
 from scenivid.perception.faces.accessories import Accessories
 
 
@@ -23,9 +24,11 @@ class Attire:
     """These three are painted over, whatever is drawn in their place."""
     spared_rims: float
     """Where no glasses can be drawn, the filmed ones stay, even if they are in doubt."""
+    role: Role = field(compare=False)
+    """It has their shapes, if the whole video has been surveyed."""
 
     @classmethod
-    def of(cls, seen: Accessories, choices: CharacterChoices) -> Attire:
+    def of(cls, seen: Accessories, choices: CharacterChoices, role: Role) -> Attire:
         return cls(
             beard=float(choices.beard != "none") if choices.beard else seen.beard.level,
             cut=choices.beard,
@@ -35,4 +38,5 @@ class Attire:
             filmed_beard=max(seen.beard.level, choices.beard is not None),
             filmed_glasses=max(seen.glasses.level, choices.glasses is not None),
             filmed_dark_lenses=seen.dark_lenses.level,
+            role=role,
         )

@@ -6,15 +6,38 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.paints.palette import Complexion
+from scenivid.perception.faces.facial_hair import FacialHair
+from scenivid.perception.faces.glasses import Rims
+from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.people_tracker import People
 
 
 @dataclass(frozen=True, eq=False)
+class Role:
+    """How a person is drawn throughout a video. None leaves that to the estimates of each shot."""
+
+    complexion: Complexion | None = None
+    traits: FaceTraits | None = None
+    facial_hair: FacialHair | None = None
+    rims: Rims | None = None
+    """These two are shapes. `Accessories` says whether they are worn."""
+
+
+NO_ROLE = Role()
+
+
+@dataclass(frozen=True, eq=False)
 class Cast:
-    """The tracker's result, with what the user has chosen for each person."""
+    """The tracker's result, with what the survey has decided and the user has chosen for each person."""
 
     people: People = field(default_factory=People)
     choices: Mapping[int, CharacterChoices | None] = field(default_factory=dict)
     """By the number of each person. None stands for `--keep-face`."""
     has_paints: bool = False
     """Whether their skin is repainted, which flattens the features too."""
+    roles: Mapping[int, Role] = field(default_factory=dict)
+    """By the number of each person who has one."""
+
+    def role(self, number: int) -> Role:
+        return self.roles.get(number, NO_ROLE)

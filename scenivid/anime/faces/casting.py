@@ -42,7 +42,7 @@ def cast_design(
     """The share of each design in a drawing, beginning with the person's own.
 
     A person keeps the design of their first frame. Only a face that `is_changing` into another, as in a
-    dissolve, gets a new one, to which the old one gives way by `step` a frame.
+    dissolve, or into its role, gets a new one, to which the old one gives way by `step` a frame.
     """
     design = next(iter(before)) if before and not is_changing else choose_design(traits)
     others = {name: share - step for name, share in before.items() if name != design and share > step}

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from scenivid.anime.character_choices import CharacterChoices, Design
 from scenivid.anime.faces.attire import Attire
+from scenivid.anime.faces.cast import Role
 from scenivid.anime.faces.casting import cast_design
 from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.faces.jaw import Jaw
@@ -63,6 +64,7 @@ def update_character(
     choices: CharacterChoices | None,
     head: Head,
     step: float,
+    role: Role,
 ) -> Character:
     """The character after one more frame.
 
@@ -72,14 +74,19 @@ def update_character(
     """
     track = seen.track
     redrawn = (before.redrawn if before else Fader()).follow(choices is not None, step if before else 1)
-    known = (before.known if before else Fader()).follow(seen.traits is not None, step if before else 1)
+    own = role.traits or seen.traits
+    known = (before.known if before else Fader()).follow(own is not None, step if before else 1)
     choices = choices or CharacterChoices()
-    attire = Attire.of(accessories, choices)
+    attire = Attire.of(accessories, choices, role)
     visibility = seen.visibility.limit(redrawn.level)
     painted = min(visibility.skin.level, redrawn_share(seen))
     visibility = replace(visibility, skin=replace(visibility.skin, level=painted))
-    traits = seen.traits or PLAIN_TRAITS
-    is_changing = bool(seen.replaced or (before and before.known.on != known.on))
+    traits = own or PLAIN_TRAITS
+    is_changing = bool(role.traits or seen.replaced or (before and before.known.on != known.on))
+    if before and role.traits:  # the person may have been matched late in the shot
+        shown = blend_leaves(before.traits, traits, step)
+    else:
+        shown = traits if known.is_settled else blend_leaves(PLAIN_TRAITS, traits, known.level)
 
     is_settled = before and (before.visibility, before.attire) == (visibility, attire) and not seen.replaced
     if before and is_settled and (track.is_unchanged or _matte_still_fits(before, track, head)):
@@ -95,7 +102,7 @@ def update_character(
     return Character(
         visibility=visibility,
         redrawn=redrawn,
-        traits=traits if known.is_settled else blend_leaves(PLAIN_TRAITS, traits, known.level),
+        traits=shown,
         known=known,
         attire=attire,
         expression=seen.expression,

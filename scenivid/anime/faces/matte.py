@@ -23,6 +23,7 @@ from scenivid.imaging.filters import blur_within, gaussian_blur, masked_mean, sq
 from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
+from scenivid.imaging.trees import Tree, blend_leaves
 from scenivid.perception.faces.ears import Ear, update_ears
 from scenivid.perception.faces.face import LIPS
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
@@ -186,6 +187,10 @@ def measure_matte(
     if visibility.form.on:
         ears = update_ears(ears, head)
         glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
+    if facial_hair and attire.role.facial_hair and attire.cut is None:
+        facial_hair = _approach(before and before.facial_hair, attire.role.facial_hair)
+    if glasses and attire.role.rims:
+        glasses = _approach(before and before.glasses, attire.role.rims)
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
     zones = find_zones(head, seen.eyes, visibility, attire)
@@ -377,3 +382,8 @@ def _filter(old: Array, new: Array) -> Array:
 
 def _length(vectors: Array, units: Array) -> Array:
     return np.asarray(np.sqrt(cv.transform(vectors * vectors, units[None] ** -2)))
+
+
+def _approach(before: Tree | None, known: Tree) -> Tree:
+    """A role's shape, without a jump if the person is matched late in a shot."""
+    return known if before is None else blend_leaves(before, known, _SLOW)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -10,7 +11,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, head_view
+from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, PersonColours, head_view
 from scenivid.perception.faces.face import Face
 from scenivid.perception.matte import Matte
 
@@ -31,6 +32,8 @@ _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 _PURITY = 4
 """Power of the matte in a pixel's weight. Its soft border holds other things."""
+_BLURRED = (16, 6)
+"""Pixels per head unit over which the margin of a skin tone grows by one step."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,6 +47,10 @@ class FilmedHead:
     """As in `Swatches`."""
     hair_shows: float
     """0 if the hair's colour couldn't be measured, and 1 if it could."""
+
+    def estimate_colours(self, model: Callable[[Array], PersonColours]) -> PersonColours:
+        colours = model(self.crop)
+        return replace(colours, tone_margin=colours.tone_margin + ramp(self.face.unit, *_BLURRED))
 
 
 def measure_head(source: Canvas, matte: Matte, face: Face) -> FilmedHead | None:

@@ -15,7 +15,7 @@ from scenivid.anime.paints.heads import FilmedHead, measure_head
 from scenivid.anime.paints.matte import add_faces, doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PaintedPerson
-from scenivid.anime.paints.palette import SceneLight, mix_paints
+from scenivid.anime.paints.palette import Complexion, SceneLight, mix_paints
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
@@ -39,8 +39,6 @@ _SETTLED_VIEWS = 8
 _LATER_SHARE = 0.015
 """The estimates that are averaged, and the weight of each later one. The model's error changes with the
 light, and a paint must not."""
-_BLURRED = (16, 6)
-"""Pixels per head unit over which the margin of a skin tone grows by one step."""
 _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
@@ -158,9 +156,7 @@ class PaintMixer:
         return state, state
 
     def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
-        persons = {
-            number: _adopt(one, cast.choices.get(number), frame) for number, one in previewed.persons.items()
-        }
+        persons = {number: _adopt(one, cast, number, frame) for number, one in previewed.persons.items()}
         for number, one in self._measure(persons, cast, frame, only_new=True).items():
             persons[number] = replace(one, swatches=one.target)
         return self._map_afresh(persons, frame, 0.0)
@@ -226,7 +222,8 @@ class PaintMixer:
                 person.place,
                 frame.light,
                 cast.choices[person.number],
-                seen.visibility.mesh.on or seen.visibility.shows_eye,
+                cast.role(person.number).complexion,
+                person.role is not None or seen.visibility.mesh.on or seen.visibility.shows_eye,
             )
             for person, seen in cast.people.with_faces
             if seen.is_seen and not (only_new and person.number in known)
@@ -240,17 +237,17 @@ class PaintMixer:
         place: HeadPlace,
         light: SceneLight,
         choices: CharacterChoices | None,
+        complexion: Complexion | None,
         is_confirmed: bool,
     ) -> PaintedPerson:
         """Estimated paints wait until the face is confirmed, since its skin might be hair or a hand."""
-        colours = self.estimate(head.crop)
-        colours = replace(colours, tone_margin=colours.tone_margin + ramp(head.face.unit, *_BLURRED))
+        colours = head.estimate_colours(self.estimate)
         views = 1.0
         if known is not None:
             views += min(known.views, _SETTLED_VIEWS)
             colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
         choices = choices or CharacterChoices()
-        target = mix_paints(head.filmed, colours, light, choices, self.automatic)
+        target = mix_paints(head.filmed, colours, light, choices, self.automatic, complexion)
         if not is_confirmed and not (known and known.target.opacity[0]):
             target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
@@ -258,13 +255,14 @@ class PaintMixer:
         return PaintedPerson(place, colours, views, target, swatches)
 
 
-def _adopt(person: PaintedPerson, choices: CharacterChoices | None, frame: SourceFrame) -> PaintedPerson:
+def _adopt(person: PaintedPerson, cast: Cast, number: int, frame: SourceFrame) -> PaintedPerson:
     """Apply the user's choices to a person whom a preview takes over."""
+    choices = cast.choices.get(number)
     if choices is None or not (choices.skin or choices.hair):
         return person
     is_chosen = _find_chosen(choices)
     own = person.swatches
-    mixed = mix_paints(own.filmed, person.colours, frame.light, choices)
+    mixed = mix_paints(own.filmed, person.colours, frame.light, choices, known=cast.role(number).complexion)
     paints = np.where(is_chosen[:, None], mixed.paints, own.paints)
     swatches = replace(own, paints=paints, opacity=np.maximum(own.opacity, is_chosen))
     return replace(person, target=swatches, swatches=swatches)

@@ -5,7 +5,9 @@ Colours are gamma-encoded RGB in 0..1.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 import numpy as np
 
@@ -14,6 +16,7 @@ from scenivid.anime.drawing.exposure import meter, white_balance
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
+from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.colours import TONES, Hair, PersonColours, apparent_tone, skin_colour
 
 # Artwork.
@@ -38,6 +41,12 @@ _DARK = (5.0, 7.0)
 _MOST_FILMED = 0.7
 """The estimated tone over which skin keeps more of its filmed lightness, and the largest share of that.
 Below it, the margin is the only guard, because the model takes light skin in dim light for a medium tone."""
+_AGREEING = 1.0
+"""The steps within which a view's estimate agrees with the mean of a person's views."""
+_SHARED_ERROR = 0.3
+"""The share of the margin that remains however many views agree, because they share the model's errors."""
+_DIM = (1.5, 3.0)
+"""The steps by which skin is filmed darker than it is estimated, over which the margin may shrink."""
 _HAIR_GAINS = (1.0, 2.0)
 """The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
 _DARK_CLASSES = [list(Hair).index(one) for one in (Hair.BLACK, Hair.DARK_BROWN)]
@@ -63,6 +72,8 @@ _PALE = (6.0, 4.4)
 """The tone over which a paint becomes pale enough for that."""
 _FILL = (1.15, 2.0)
 """The most by which skin is brightened beyond the scene's exposure, at night and by day."""
+_POOR_LIGHT = 0.1
+"""The least `ColourView.lighting`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -112,6 +123,66 @@ class SceneLight:
             (mean / mean.max()) ** (_AMBIENT * ramp(daylight, *_NIGHT)),
         )
 
+    def neutralize(self, rgb: Array) -> Array:
+        """Correct the white balance of colours, [..., 3]."""
+        return np.asarray(rgb * self.balance / (self.balance @ LUMA))
+
+
+@dataclass(frozen=True, eq=False)
+class Complexion:
+    """A person's colours in any light."""
+
+    tone: float
+    """Of the skin, on the scale of `TONES`."""
+    hair: Array | None = None
+    """The lit paint in daylight; None if no hair was seen."""
+
+    @property
+    def skin(self) -> Array:
+        """The same for the skin."""
+        return np.array([np.interp(self.tone, TONES, channel) for channel in _SKIN_PAINTS.T])
+
+
+@dataclass(frozen=True, eq=False)
+class ColourView:
+    """What one frame shows of a person's colours."""
+
+    filmed: Array
+    """As in `Swatches`."""
+    colours: PersonColours
+    scene: SceneLight
+    hair_shows: float
+    """As in `FilmedHead`."""
+
+    @cached_property
+    def lighting(self) -> float:
+        """1 in good, neutral light, and little in dim or coloured light."""
+        swatches = mix_paints(self.filmed, self.colours, self.scene, CharacterChoices())
+        return float(lerp(_POOR_LIGHT, 1, swatches.opacity[0] * np.exp(-swatches.underexposure[0])))
+
+
+def decide_complexion(
+    views: Sequence[ColourView], weights: Sequence[float], qualities: Sequence[float]
+) -> Complexion:
+    """The colours of one person. In dim light, the margin shrinks where good views agree on light skin.
+
+    Args:
+        qualities: 1 for each good view, and less for the others.
+    """
+    colours = average_leaves([view.colours for view in views], weights)
+    balanced = [(view.scene.neutralize(view.filmed), view.scene) for view in views]
+    agreeing = np.dot(qualities, [abs(view.colours.tone - colours.tone) < _AGREEING for view in views])
+    as_filmed = np.average([apparent_tone(filmed[0]) for filmed, _ in balanced], weights=weights)
+    trust = ramp(as_filmed - colours.tone, *_DIM) * (1 - ramp(colours.tone, *_DARK))
+    remaining = lerp(1, max(1 / max(agreeing, 1), _SHARED_ERROR), trust)
+    colours = replace(colours, tone_margin=remaining * colours.tone_margin)
+    tones = [_choose_tone(filmed[0], scene.gain, colours) for filmed, scene in balanced]
+    complexion = Complexion(float(np.average(tones, weights=weights)))
+    if not (hair_weights := np.multiply(weights, [view.hair_shows for view in views])).any():
+        return complexion
+    hair = [_mix_hair(filmed, complexion, colours, scene.daylight) for filmed, scene in balanced]
+    return replace(complexion, hair=np.average(hair, 0, hair_weights))
+
 
 def mix_paints(
     filmed: Array,
@@ -119,27 +190,26 @@ def mix_paints(
     scene: SceneLight,
     choices: CharacterChoices,
     automatic: bool = True,
+    known: Complexion | None = None,
 ) -> Swatches:
     """Mix the paints for one view of a person.
 
     Args:
         filmed: as in `Swatches`.
         automatic: False paints only what the user has chosen.
+        known: replaces what this view alone suggests.
     """
-    skin, hair = filmed * scene.balance / (scene.balance @ LUMA)
-    tone = _choose_tone(skin, scene.gain, colours)
-    illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
+    balanced = scene.neutralize(filmed)
+    skin = balanced[0]
+    own = known or Complexion(_choose_tone(skin, scene.gain, colours))
+    tone = own.tone
     level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
-    cast = illuminant - illuminant @ LUMA
+    cast = _measure_cast(skin, tone)
     cast_size = float(np.linalg.norm(cast - cast.mean()))
     intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
 
-    skin_paint = np.array([np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T])
-    lightening = skin_paint @ LUMA / (skin @ LUMA + 1e-3)
-    is_dark = colours.hair_probabilities[_DARK_CLASSES].sum()
-    hair_paint = _mix_hair(hair, float(lerp(lightening, 1, is_dark)), scene.daylight)
-    hair_paint *= np.exp(-_KEPT_CAST[0] * cast)  # it was filmed with that cast, and gets it again below
-    in_daylight = np.array([choices.skin or skin_paint, choices.hair or hair_paint])
+    hair_paint = _mix_hair(balanced, own, colours, scene.daylight) if own.hair is None else own.hair
+    in_daylight = np.array([choices.skin or own.skin, choices.hair or hair_paint])
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
@@ -165,10 +235,21 @@ def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
     return max(guarded, restored, filled)
 
 
-def _mix_hair(filmed: Array, gain: float, daylight: float) -> Array:
-    """The filmed hue, and the filmed lightness relative to a face that its paint lightens by `gain`."""
+def _measure_cast(skin: Array, tone: float) -> Array:
+    """The colour of the light on filmed skin of this tone, in log RGB without its level."""
+    illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
+    return np.asarray(illuminant - illuminant @ LUMA)
+
+
+def _mix_hair(balanced: Array, own: Complexion, colours: PersonColours, daylight: float) -> Array:
+    """The paint in daylight: the filmed hue, and the filmed lightness relative to the painted face."""
+    skin, filmed = balanced
+    lightening = own.skin @ LUMA / (skin @ LUMA + 1e-3)
+    gain = lerp(lightening, 1, colours.hair_probabilities[_DARK_CLASSES].sum())
     room = max(1 - filmed.max() / _LIGHTEST_HAIR, 0)
     hair = filmed * np.clip(gain, *_HAIR_GAINS) ** np.sqrt(room)
     luma = hair @ LUMA
     paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
-    return np.asarray(paint + _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR))
+    paint += _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR)
+    # It was filmed with that cast, and `mix_paints` adds it again.
+    return np.asarray(paint * np.exp(-_KEPT_CAST[0] * _measure_cast(skin, own.tone)))

@@ -85,11 +85,12 @@ class Faces:
                 continue
             number = seen.track.number
             choices = cast.choices[person.number]
+            role = cast.role(person.number)
             head = people.head(number, scene.displayed)
             if scene.matte:
                 head = head.confine_neck(scene.matte.skin)
             characters[number] = character = update_character(
-                characters.get(number), seen, person.accessories, choices, head, people.step
+                characters.get(number), seen, person.accessories, choices, head, people.step, role
             )
             if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
                 faces[number] = seen.track.face, character

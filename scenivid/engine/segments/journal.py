@@ -84,6 +84,8 @@ class Journal:
     """See `WorkDirectory`."""
     started: bool = False
     """Whether the folder is worth keeping after an interruption even if it has no segments."""
+    job_folder: Path | None = None
+    """For a worker's part, the work folder of the whole output."""
 
     @property
     def frames(self) -> int:

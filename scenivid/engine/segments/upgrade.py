@@ -39,7 +39,7 @@ CONVERTED_TO = "converted_to"
 _UNCHANGED_SINCE = {
     "cels": 8,
     "flats": 9,
-    "faces": 10,
+    "faces": 11,
     "only": 7,
     "onnx": 6,
     "sky": 8,

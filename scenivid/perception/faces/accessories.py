@@ -6,6 +6,7 @@ They lie far apart, so that a decision stands unless later views clearly contrad
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -44,6 +45,27 @@ class Accessories:
     """The share of them that the next clear view discards."""
     time_s: float = -np.inf
     """The presentation time of the last view."""
+    known_beard: bool | None = None
+    """What a survey of the whole video has decided. It overrides `evidence`."""
+
+    @classmethod
+    def combine(cls, views: Sequence[Accessories], weights: Sequence[float]) -> Accessories:
+        """Decide from single views of one person, in different shots."""
+        trait_weights = np.array([view.views for view in views]) * np.array(weights)[:, None]
+        evidence = np.average([view.evidence for view in views], 0, trait_weights)
+        return cls(evidence=evidence).decide(1.0)
+
+    def adopt(self, known: Accessories | None) -> Accessories:
+        """Take the beard from `combine`, and the glasses until a clear view of this shot contradicts them."""
+        if known is None or self.views.any():
+            return replace(self, known_beard=known and known.beard.on)
+        return Accessories(
+            glasses=Fader(known.glasses.on),
+            dark_lenses=Fader(known.dark_lenses.on),
+            evidence=known.evidence,
+            views=np.full(len(self.views), _WITHOUT_MESH),
+            known_beard=known.beard.on,
+        )
 
     @property
     def may_wear_glasses(self) -> bool:
@@ -80,6 +102,8 @@ class Accessories:
             return fader.follow(0 if afresh and rating < 0.5 else rating, step)
 
         beard, lenses, darkness = self.evidence.tolist()
+        if self.known_beard is not None:
+            beard = float(self.known_beard)
         glasses = follow(self.glasses, lenses, _GLASSES)
         return replace(
             self,

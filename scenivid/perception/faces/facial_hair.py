@@ -8,6 +8,7 @@ Lists of integers are mesh points, lengths are in head units, and a pair of thre
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import Literal
 
 import numpy as np
 
@@ -90,6 +91,12 @@ class FacialHair:
     """1 if that isn't the colour of the hair on the head."""
     views: float
     """How many measurements at landmarks are averaged."""
+
+    @property
+    def cut(self) -> Literal["moustache", "goatee", "full"]:
+        """The nearest of the cuts that a user can choose."""
+        covered = np.maximum(self.heights, self.stubble)
+        return min(("moustache", "goatee", "full"), key=lambda cut: np.linalg.norm(covered - _CUTS[cut]))
 
     @property
     def bulk(self) -> float:

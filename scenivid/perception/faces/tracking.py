@@ -137,6 +137,7 @@ class FaceTracker:
     motion: PlaneMotion | None
     step: float
     """How far a `Fader` moves in this frame."""
+    most_faces: int = MOST_FACES
 
     def follow(self, before: list[FaceTrack], detections: list[FaceDetection]) -> list[FaceTrack]:
         """The next tracks, largest first and dormant last, given the result of `search_frame`."""
@@ -147,7 +148,7 @@ class FaceTracker:
         new = [one for one in new if all(_distance(one.centre, face) > _APART for face in seen)]
         new.sort(key=lambda one: -one.unit)
         first = max((track.number + 1 for track in before), default=0)
-        for number, detection in enumerate(new[: max(MOST_FACES - len(seen), 1)], first):
+        for number, detection in enumerate(new[: max(self.most_faces - len(seen), 1)], first):
             is_largest = not seen and _is_near(detection, new[0])
             if track := self._begin(detection, number, is_largest):
                 tracks.append(track)

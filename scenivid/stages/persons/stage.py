@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
@@ -10,7 +10,7 @@ from typing import Any
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
-from scenivid.anime.faces.cast import Cast
+from scenivid.anime.faces.cast import Cast, Role
 from scenivid.anime.faces.coverage import map_heads
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
@@ -18,13 +18,13 @@ from scenivid.imaging.fields import split
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import PeopleTracker
-from scenivid.perception.person import HeadPlace
+from scenivid.perception.person import HeadPlace, Person
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage, Step
 
-Chooser = Callable[[Fraction, HeadPlace], CharacterChoices | None]
-"""Returns the user's choices for a head in the frame with this timestamp, as in `Cast`."""
+Chooser = Callable[[Fraction, HeadPlace, int | None], CharacterChoices | None]
+"""Returns the user's choices for a head in the frame with this timestamp and for its role, as in `Cast`."""
 _Tracked = tuple[Cast, Canvas | None, PlaneMotion | None]
 """The people of a frame, the frame unless nobody is there, and its motion within the shot."""
 
@@ -53,6 +53,8 @@ class FollowPersons(Stage):
     first: PersonsState | None = None
     """In a preview, what a whole run has at the first frame."""
     workers: int = 1
+    roles: Sequence[Role] = ()
+    """For each person of the tracker's roster."""
     _cast: Cast | None = None
     """Tracking runs ahead of the paints, which save both in `_state`."""
     name = "persons"
@@ -109,12 +111,11 @@ class FollowPersons(Stage):
         people = self.tracker.track(before.people, canvas, float(pts), motion, matte, part.handovers[index])
         earlier = before.choices
         choices = {
-            one.number: earlier[one.number]
-            if one.unseen_s and one.number in earlier
-            else self._ask(pts, one.place)
+            one.number: earlier[one.number] if one.unseen_s and one.number in earlier else self._ask(pts, one)
             for one in people.persons
         }
-        cast = Cast(people, choices, self.mixer is not None)
+        roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
+        cast = Cast(people, choices, self.mixer is not None, roles)
         self._cast = replace(cast, people=people.without_heads())
         return cast, canvas, motion
 
@@ -136,5 +137,5 @@ class FollowPersons(Stage):
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte) if matte else None
 
-    def _ask(self, pts: Fraction, place: HeadPlace) -> CharacterChoices | None:
-        return self.choose(pts, place) if self.choose else CharacterChoices()
+    def _ask(self, pts: Fraction, person: Person) -> CharacterChoices | None:
+        return self.choose(pts, person.place, person.role) if self.choose else CharacterChoices()

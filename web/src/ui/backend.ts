@@ -98,8 +98,16 @@ export type Sheets = { list: string[]; missing?: number[]; completeCount?: numbe
 
 export type Trim = Pick<Options, "start" | "duration">;
 
-/** A circle in fractions of the frame. `chosen_by` lists the points in `keep_face` and `character` that mean this face. */
-export type Face = { x: number; y: number; radius_x: number; radius_y: number; point: string; chosen_by: string[] };
+/** A circle in fractions of the frame. `chosen_by` lists the points in `keep_face` and `character` that mean this face, and `kept_by` those that keep it. */
+export type Face = {
+  x: number;
+  y: number;
+  radius_x: number;
+  radius_y: number;
+  point: string;
+  chosen_by: string[];
+  kept_by: string[];
+};
 
 /** Below 1, `leadIn` is the analysed fraction of the shot before the frame; asking again continues. Until then, sky and light are provisional. */
 export type Still = { image: ImageBitmap; notes?: Note[]; leadIn?: number };

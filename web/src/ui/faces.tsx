@@ -49,9 +49,12 @@ function setTraits(changes: Traits): void {
   });
 }
 
+/** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
+const keepsFace = (point: string, face: Face) => point === face.point || face.kept_by.includes(point);
+
 function setKept(isKept: boolean): void {
-  const points = pointsOf(selected.value),
-    next = isKept ? [...kept.value, points[0]] : kept.value.filter(point => !points.includes(point));
+  const face = selected.value!,
+    next = isKept ? [...kept.value, face.point] : kept.value.filter(point => !keepsFace(point, face));
   setOptions({ keep_face: next.length ? next : null });
 }
 
@@ -113,7 +116,7 @@ function Named({ name }: { name: keyof typeof NAMED }) {
 
 export function FacePanel() {
   const face = selected.value,
-    isKept = isAmong(face, kept.value);
+    isKept = face !== null && kept.value.some(point => keepsFace(point, face));
   return (
     <section class="face-panel panel" aria-labelledby="faces-title">
       <div class="row title">

@@ -1,0 +1,157 @@
+"""Decides once how each person of a video is drawn, from views that are spread over all of it.
+
+Each view is measured by the estimators that a shot's first frame uses. The best views count most.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.cast import NO_ROLE, Role
+from scenivid.anime.faces.casting import choose_design
+from scenivid.anime.faces.palette import iris_colour
+from scenivid.anime.paints.heads import measure_head
+from scenivid.anime.paints.painting import SourceFrame
+from scenivid.anime.paints.palette import ColourView, decide_complexion
+from scenivid.imaging.ramps import ramp
+from scenivid.imaging.trees import average_leaves
+from scenivid.perception.faces.accessories import Accessories
+from scenivid.perception.faces.colours import colour_estimator
+from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
+from scenivid.perception.faces.glasses import Rims, update_rims
+from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
+from scenivid.perception.faces.traits import FaceTraits, rate_view
+from scenivid.perception.people_tracker import People
+from scenivid.perception.person import HeadPlace
+
+_LARGE = (0, 42)
+"""A ramp of `Face.unit`, up to the size at which creases show."""
+_WHOLE = (1.2, 2.4)
+"""A ramp of head units between a face and the frame's border. The colour model misjudges a cropped head."""
+_POOR = 0.02
+"""Added to each view's weight, so that somebody who is seen only in profile gets a character too."""
+
+
+@dataclass(frozen=True, eq=False)
+class FaceView:
+    """One face in one surveyed frame."""
+
+    time_s: float
+    """Seconds after the source's first frame."""
+    place: HeadPlace
+    appearance: Appearance
+    quality: float
+    """1 for a large, whole, frontal and uncovered face, and 0 for one without landmarks."""
+    is_confirmed: bool
+    """Whether it has landmarks or an eye. Otherwise, it might be hair or a hand."""
+    colours: ColourView
+    accessories: Accessories
+    shapes: tuple[FaceTraits, FacialHair, Rims] | None
+    """What its landmarks show, if it has any."""
+
+
+@dataclass(frozen=True, eq=False)
+class Survey:
+    """The people of a video. The tuples have an entry for each, at the index that is `Person.role`."""
+
+    roster: tuple[KnownPerson, ...] = ()
+    roles: tuple[Role, ...] = ()
+    portraits: tuple[tuple[float, HeadPlace], ...] = ()
+    """The time and the place of the best view of each, except for those that `include` has added."""
+
+    @classmethod
+    def of(cls, views: Sequence[FaceView]) -> Survey:
+        """Group the views into people, of whom the most prominent come first."""
+        indices = group_views([view.appearance for view in views], [view.time_s for view in views])
+        groups = [[views[index] for index in group] for group in indices]
+        groups = [group for group in groups if any(view.is_confirmed for view in group)]
+        groups.sort(key=lambda group: -sum(map(_weigh, group)))
+        best = [max(group, key=_weigh) for group in groups]
+        return cls(
+            tuple(map(_enrol, groups)),
+            tuple(map(_decide_role, groups)),
+            tuple((view.time_s, view.place) for view in best),
+        )
+
+    def include(self, face: Appearance) -> tuple[Survey, int]:
+        """The survey with the person whom a face shows, and their index. Nothing is decided for a new one."""
+        if (known := match_person(self.roster, face)) is not None:
+            return self, known
+        extended = replace(self, roster=(*self.roster, KnownPerson((face,))), roles=(*self.roles, NO_ROLE))
+        return extended, len(self.roles)
+
+    def describe(self, index: int, has_paints: bool) -> CharacterChoices:
+        """The choices that draw a person much as their role does. Glasses are left to each shot."""
+        role = self.roles[index]
+        worn = self.roster[index].accessories
+        assert role.complexion is not None and worn is not None
+        choices = CharacterChoices(beard=None if worn.beard.on else "none")
+        if has_paints:
+            hair = role.complexion.hair
+            choices |= CharacterChoices(tuple(role.complexion.skin), None if hair is None else tuple(hair))
+        if role.traits and role.facial_hair:
+            choices |= CharacterChoices(
+                eyes=tuple(iris_colour(role.traits.iris, worn.glasses.level)),
+                design=choose_design(role.traits),
+                beard=role.facial_hair.cut if worn.beard.on else None,
+            )
+        return choices
+
+
+def view_faces(people: People, frame: SourceFrame, time_s: float) -> list[FaceView]:
+    """Measure the faces that were found in a frame."""
+    views = []
+    for person, seen in people.with_faces:
+        head = people.head(seen.track.number, frame.canvas)
+        if (filmed := measure_head(frame.canvas, frame.matte, head.face)) is None:
+            continue
+        has_mesh = seen.visibility.mesh.on
+        shapes = None
+        if seen.traits is not None:
+            facial_hair = update_facial_hair(None, head, has_mesh, None, 0.0)
+            shapes = seen.traits, facial_hair, update_rims(None, head, 0.0)
+        colours = filmed.estimate_colours(colour_estimator())
+        place = person.place
+        to_border = (np.minimum(place.centre, 1 - place.centre) / place.unit).min()
+        view = FaceView(
+            time_s=time_s,
+            place=place,
+            appearance=Appearance.read(head, has_mesh),
+            quality=has_mesh * rate_view(head) * ramp(head.face.unit, *_LARGE) * ramp(to_border, *_WHOLE),
+            is_confirmed=has_mesh or seen.visibility.shows_eye,
+            colours=ColourView(filmed.filmed, colours, frame.light, filmed.hair_shows),
+            accessories=person.accessories,
+            shapes=shapes,
+        )
+        views.append(view)
+    return views
+
+
+def _weigh(view: FaceView) -> float:
+    return (view.quality + _POOR) * view.colours.lighting
+
+
+def _enrol(views: Sequence[FaceView]) -> KnownPerson:
+    accessories = Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
+    return KnownPerson(tuple(view.appearance for view in views), accessories)
+
+
+def _decide_role(views: Sequence[FaceView]) -> Role:
+    complexion = decide_complexion(
+        [view.colours for view in views], list(map(_weigh, views)), [view.quality for view in views]
+    )
+    if not (shaped := [view for view in views if view.shapes]):
+        return Role(complexion)
+    traits, facial_hair, rims = zip(*(view.shapes for view in shaped if view.shapes), strict=True)
+    weights = np.array([_weigh(view) for view in shaped])
+    bearded, bespectacled, _ = np.array([view.accessories.evidence for view in shaped]).T + _POOR
+    return Role(
+        complexion,
+        average_leaves(traits, weights),
+        average_leaves(facial_hair, weights * bearded),
+        average_leaves(rims, weights * bespectacled),
+    )

@@ -1,0 +1,33 @@
+"""Casts the people of a run: surveys its source, applies the user's choices, and lists the characters."""
+
+from __future__ import annotations
+
+from scenivid.anime.survey import Survey
+from scenivid.engine.chosen_faces import ChosenFaces
+from scenivid.engine.face_point import FacePoint
+from scenivid.engine.plan import Plan
+from scenivid.engine.request import Request
+from scenivid.engine.stage_list import host_parser
+from scenivid.engine.surveyor import Surveyor, can_survey
+from scenivid.perception.people import PeopleModels
+
+
+def cast_people(
+    request: Request, plan: Plan, models: PeopleModels, faces: ChosenFaces | None
+) -> tuple[Survey, ChosenFaces | None, tuple[str, ...]]:
+    """The survey, the chosen faces with their roles in it, and `Report.characters`."""
+    parser = host_parser(request, plan)
+    survey = request.shot.survey or Survey()
+    if request.reader is not None and can_survey(request.reader):
+        survey = Surveyor(request.reader, request.settings, models, parser).finish(request.job_folder)
+    if faces is not None:
+        faces, survey = faces.assign_roles(survey, parser)
+    has_paints = plan.layered and request.settings.auto_exposure == "on"
+    characters = []
+    for role, (time_s, place) in enumerate(survey.portraits):
+        choices = survey.describe(role, has_paints)
+        if faces is not None:
+            choices |= faces.choose_for_role(role)
+        if str(choices):
+            characters.append(f"{FacePoint.rounded(*place.centre, time_s)}:{choices}")
+    return survey, faces, tuple(characters)

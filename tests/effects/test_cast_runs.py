@@ -1,0 +1,109 @@
+"""A dialogue of two portraits, with the real models: each person is one character in all their shots."""
+
+import json
+from dataclasses import replace
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+from test_composited_runs import _assert_resume_and_workers_agree, write
+from test_people_runs import PORTRAITS
+
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.cli import main
+from scenivid.effects.people.layer import Faces
+from scenivid.engine import StylizeSettings, session, stylize
+from scenivid.engine.face_point import parse_character
+from scenivid.stages.persons.stage import FollowPersons
+from scenivid.stages.shots import SegmentLengths
+from scenivid.ui.choices import Choices
+from scenivid.ui.sources import SourceFile, cached_probe
+from scenivid.ui.stills import StillRenderer
+from scenivid.weights.wheel import FACES
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")]
+RATE = 10
+SHOT_FRAMES = 5
+SETTINGS = StylizeSettings("anime", sky="keep", glow=0.0, inference_size=180, codec="ffv1")
+
+
+@pytest.fixture
+def dialogue(tmp_path, monkeypatch):
+    """The first person, the second, and both again, closer and slightly darker."""
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    wide = np.hsplit(PORTRAITS, 2)
+    close = [np.uint8(0.95 * cv2.resize(one[20:-20, 30:-10], (320, 320))) for one in wide]
+    return write(tmp_path / "in.mkv", [one for one in (*wide, *close) for _ in range(SHOT_FRAMES)], RATE)
+
+
+@pytest.fixture
+def drawn(monkeypatch):
+    """By the number of a frame, its character, and the paints of its skin and hair in 8-bit levels."""
+    characters, paints = {}, {}
+    update, paint = Faces._update, FollowPersons._paint
+
+    def record_character(layer, scene, cast):
+        faces = update(layer, scene, cast)
+        ((_, characters[round(RATE * scene.time_s)]),) = faces.values()
+        return faces
+
+    def record_paints(stage, *arguments):
+        result = paint(stage, *arguments)
+        (person,) = result[0].paints.persons.values()
+        paints[round(RATE * result[0].cast.people.time_s)] = 255 * person.swatches.paints
+        return result
+
+    monkeypatch.setattr(Faces, "_update", record_character)
+    monkeypatch.setattr(FollowPersons, "_paint", record_paints)
+    return characters, paints
+
+
+def test_each_person_keeps_a_character_across_cuts_and_in_an_excerpt(dialogue, drawn, tmp_path):
+    characters, paints = drawn
+    whole = stylize(dialogue, tmp_path / "whole.mkv", SETTINGS)
+    assert len(whole.characters) == 2
+    for first in 0, SHOT_FRAMES:
+        again = first + 2 * SHOT_FRAMES
+        assert characters[first].designs == characters[again].designs
+        assert np.array_equal(characters[first].traits.iris, characters[again].traits.iris)
+        assert abs(paints[first] - paints[again]).max() < 8
+    assert not np.array_equal(characters[0].traits.iris, characters[SHOT_FRAMES].traits.iris)
+    designs, colours = characters.pop(17).designs, paints.pop(17)
+    excerpt = stylize(dialogue, tmp_path / "excerpt.mkv", replace(SETTINGS, start=Fraction(17, RATE)))
+    assert excerpt.characters == whole.characters
+    assert characters[17].designs == designs and abs(paints[17] - colours).max() < 4
+
+
+def test_listed_characters_can_be_passed_back_and_select_their_persons(dialogue, drawn, tmp_path, capsys):
+    with pytest.raises(SystemExit, match="0"):
+        main(["stylize", str(dialogue), str(tmp_path / "out.mkv"), "--duration=0.1", "--json", "--verbose"])
+    printed = capsys.readouterr()
+    listed = json.loads(printed.out)["characters"]
+    assert all(f'--character "{one}"' in printed.err for one in listed)
+    report = stylize(dialogue, tmp_path / "again.mkv", replace(SETTINGS, character=listed))
+    assert list(report.characters) == listed
+    chosen = [drawn[0][shot * SHOT_FRAMES].choices for shot in range(4)]
+    assert chosen[:2] == chosen[2:] and set(chosen) == {parse_character(one)[1] for one in listed}
+
+
+def test_workers_and_resumed_runs_draw_the_same_cast(dialogue, tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(2, 2))
+    _assert_resume_and_workers_agree(dialogue, tmp_path, replace(SETTINGS, character=["50%,50%:hair=teal"]))
+
+
+def test_a_preview_has_the_cast_and_the_edit_of_another_shot(dialogue, drawn, tmp_path):
+    characters, paints = drawn
+    point = "50%,50%@0"
+    choices = Choices(style="anime", sky="keep", character=(f"{point}:hair=#00FF00",), keep_face=(point,))
+    stylize(dialogue, tmp_path / "out.mkv", replace(choices.settings("cpu"), start=Fraction(10, RATE)))
+    designs, colours = characters.pop(11).designs, paints.pop(11)
+    source, stills = SourceFile.from_info("", dialogue, cached_probe(dialogue)), StillRenderer("cpu")
+    try:
+        assert stills.still("", source, 1.1, choices, wait_s=600).lead_in == 1
+        (same,), (other,) = (stills.faces(source, at, choices) for at in (1.1, 1.6))
+    finally:
+        stills.close()
+    assert characters[11].choices == CharacterChoices(hair=(0, 1, 0)) and characters[11].designs == designs
+    assert abs(paints[11] - colours).max() < 4
+    assert (same["chosen_by"], same["kept_by"], other["chosen_by"]) == ([point], [], [])

@@ -1,0 +1,76 @@
+"""Grouping views into people, and matching a face to them. Appearances are points on a line."""
+
+import numpy as np
+import pytest
+
+from scenivid.perception.faces.accessories import Accessories
+from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
+
+
+def at(place):
+    """Two of these are as far apart as their places."""
+    return Appearance(np.zeros((4, 3)), np.zeros((3, 2, 4)), np.zeros(3), tone=place)
+
+
+def roster(*places):
+    return [KnownPerson((at(place),)) for place in places]
+
+
+@pytest.mark.parametrize(
+    ("places", "frames", "groups"),
+    [
+        ([0, 3, 0.2, 3.3], range(4), [[0, 2], [1, 3]]),
+        ([0, 0.7, 1.4, 2.1], range(4), [[0, 1, 2, 3]]),
+        ([0, 0.1, 1.0, 1.1], range(4), [[0, 1], [2, 3]]),
+        ([0, 0.6, 1.6, 2.2], range(4), [[0, 1, 2, 3]]),
+        ([0, 0.1, 1.0], range(3), [[0, 1, 2]]),
+        ([0, 0.2, 0.01, 0.21], [0, 0, 1, 1], [[0, 2], [1, 3]]),
+    ],
+    ids=[
+        "strangers",
+        "a slow turn",
+        "steady lookalikes",
+        "restless views",
+        "a covered face",
+        "twins in one frame",
+    ],
+)
+def test_views_are_grouped_into_people(places, frames, groups):
+    assert group_views([at(place) for place in places], frames) == groups
+
+
+def test_a_doubtful_face_is_matched_to_nobody():
+    people = roster(0, 1.5)
+    assert [match_person(people, at(place)) for place in (0.2, 0.75, 1.2, 3)] == [0, None, 1, None]
+    assert match_person([], at(0)) is None
+
+
+def test_two_faces_of_a_frame_are_not_one_person():
+    assert match_person(roster(0, 3), at(0.1), taken={0}) is None
+
+
+def test_a_face_keeps_its_person_until_it_is_clearly_another():
+    assert [match_person(roster(0, 1.5), at(place), current=0) for place in (-1.4, 0.8, 1.4)] == [0, 0, 1]
+
+
+def test_a_region_that_does_not_show_neither_proves_nor_forbids_a_match():
+    hidden = Appearance(None, np.full((3, 2, 4), np.nan), np.zeros(3), tone=0.0)
+    assert 0.3 < hidden.distance(at(0)) < 0.8
+
+
+def view(beard=0.0, glasses=0.0):
+    return Accessories(evidence=np.array([beard, glasses, 0.0]), views=np.ones(3))
+
+
+@pytest.mark.parametrize("has_beard", [False, True])
+def test_a_known_beard_holds_against_the_views_of_a_shot(has_beard):
+    usual, odd = view(beard=float(has_beard)), view(beard=float(not has_beard))
+    known = Accessories.combine([usual, usual, usual, odd], [1, 1, 1, 1])
+    assert odd.adopt(known).decide(1.0).beard.level == has_beard
+    assert odd.adopt(known).adopt(None).decide(1.0).beard.level != has_beard
+
+
+def test_known_glasses_begin_a_shot_but_do_not_overrule_its_views():
+    known = Accessories.combine([view(glasses=0.95)], [1])
+    assert Accessories().adopt(known).decide(1.0).glasses.level == 1
+    assert view().adopt(known).decide(1.0).glasses.level == 0
