@@ -172,7 +172,7 @@ def _chain_without_model(
         )
     stages = [Analyse(backend), MeasureLight(plan.format, reach)]
     resolved = resolved | {"flow": "dis", COLOUR_MEMORY: OWN_FLICKER}
-    delay = Delay(partial(LightQueue, reach), request.work_folder)
+    delay = Delay(partial(LightQueue, reach, request.notes), request.work_folder)
     return Chain(stages, backend, [Analyse(backend)], plan.threads, resolved, plan.serial, delay=delay)
 
 

@@ -112,10 +112,10 @@ class Session:
     @property
     def notes(self) -> list[str]:
         """Messages for the user, including those of earlier passes, without duplicates."""
-        earlier = self._journal.boundary.notes if self._journal.boundary else ()
         # Only the pass that completes the output can know that an effect never did anything.
         idle = self._outcomes.notes if self._journal.finalize else []
-        return list(dict.fromkeys([*earlier, *self._reader.notes, *self.writer.notes, *self._notes, *idle]))
+        notes = [*self._earlier_notes, *self._reader.notes, *self.writer.notes, *self._notes, *idle]
+        return list(dict.fromkeys(notes))
 
     @property
     def applied_effects(self) -> tuple[str, ...]:

@@ -21,7 +21,7 @@ from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.colour_memory.history import Observation
-from scenivid.stages.colour_memory.light_steps import RecentLight
+from scenivid.stages.colour_memory.light_response import RecentLight
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from fractions import Fraction
@@ -10,6 +11,8 @@ import av
 import cv2
 import numpy as np
 import pytest
+from safetensors import safe_open
+from safetensors.numpy import load_file, save_file
 from small_runs import Stop, read_array
 
 import scenivid
@@ -150,6 +153,8 @@ LIGHTS = {
     "steady": np.ones(TIMES.shape),
     "lamp": np.where(TIMES < 14, 0.6, 1),
     "fade": np.clip(2 - TIMES / 14, 0, 1),
+    "fade-in": np.clip(TIMES / 6, 0, 1),
+    "dip to black": np.clip(abs(TIMES - 14) / 5, 0, 1),
 }
 
 
@@ -175,6 +180,74 @@ def test_a_lamp_passes_at_once_amid_pumping(tmp_path):
 def test_clipped_highlights_stay_white(tmp_path):
     video = write(tmp_path / "in.mkv", np.where(ROWS < 20, 255, pan() * (1 + 0.05 * NOISE)))
     assert run(video, video)[0][:, :20].min() == 255
+
+
+def steps(video, area):
+    """The mean step between frames of an area's mean. `area` broadcasts to [T, H, W]."""
+    masks = np.broadcast_to(area, video.shape[:3])
+    return np.abs(np.diff([frame[mask].mean() for frame, mask in zip(video, masks, strict=True)])).mean()
+
+
+COLUMNS = np.arange(64) + TIMES[..., 0]
+"""In the scene of `pan`."""
+WINDOW = (ROWS[..., 0] < 24) & (COLUMNS > 36) & (COLUMNS < 60)
+
+
+@pytest.mark.parametrize("kind", OWN_FLICKER)
+def test_a_steady_window_gets_no_flicker_as_the_camera_pans(tmp_path, kind):
+    flickering = np.where(WINDOW[..., None], pan(), OWN_FLICKER[kind][0](pan()))
+    video = write(tmp_path / "in.mkv", flickering)
+    result = run(video, video)[0]
+    assert np.abs(np.diff(result - pan(), axis=0))[WINDOW[1:] & WINDOW[:-1]].mean() < 2
+    assert errors(result[:, 28:], pan()[:, 28:]).std() < 1
+
+
+def test_an_area_takes_the_share_of_the_correction_that_it_flickers(tmp_path):
+    video = write(tmp_path / "in.mkv", pan() * (1 + 0.1 * NOISE * np.where(WINDOW[..., None], 0.5, 1)))
+    remaining = run(video, video)[0] - pan()
+    assert steps(remaining, WINDOW) < 2 and steps(remaining, ~WINDOW) < 2
+
+
+def test_a_time_stamp_that_is_finer_than_the_thumbnails_gets_no_flicker(tmp_path):
+    scene = np.tile(pan()[:12], (1, 2, 16, 1))
+    stamp = np.zeros(scene.shape[:3], np.uint8)
+    for time, mask in enumerate(stamp):
+        cv2.putText(mask, f"2026-05-01 09:{time:02}", (20, 50), cv2.FONT_HERSHEY_SIMPLEX, 1, 1, 2)
+    video = write(tmp_path / "in.mkv", np.where(stamp[..., None], 200, scene * (1 + 0.1 * NOISE[:12])))
+    result = run(video, video)[0]
+    assert steps(result, stamp > 0) < 2 and steps(result - scene, stamp == 0) < 2
+
+
+def test_a_lamp_that_lights_a_part_of_the_frame_leaves_no_pumping_in_the_rest(tmp_path):
+    lit = pan() * np.where(WINDOW[..., None], 1, LIGHTS["lamp"])
+    video = write(tmp_path / "in.mkv", lit * (1 + 0.04 * NOISE))
+    assert steps((run(video, video)[0] - lit)[15:21], WINDOW[15:21]) < 1
+
+
+@pytest.mark.parametrize("sky", [(150, 205, 240), (240, 170, 110)], ids=["blue", "sunset"])
+@pytest.mark.parametrize("gains", [np.where(TIMES == 14, 1.25, 1), 1 + 0.08 * NOISE], ids=["once", "pumping"])
+def test_a_sky_that_clips_in_one_channel_keeps_its_colour(tmp_path, sky, gains):
+    scene = np.where(ROWS < 20, sky, pan())
+    video = write(tmp_path / "in.mkv", scene * gains)
+    result = run(video, video)[0][:, :20].mean((1, 2))
+    assert np.abs(np.diff(result, axis=0)).max() < 4
+
+
+@pytest.mark.parametrize("frames", [[14], [14, 15], [0, 29]])
+@pytest.mark.parametrize("gain", [0.53, 0.25])
+def test_dark_frames_are_corrected(tmp_path, frames, gain):
+    video = write(tmp_path / "in.mkv", pan() * np.where(np.isin(TIMES, frames), gain, 1))
+    result, notes = run(video, video)
+    assert errors(result, pan()).max() < 4 and not notes
+
+
+def test_one_note_names_the_flashes_and_black_frames_that_stay(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
+    lit = pan() * np.select([TIMES == 5, TIMES == 20], [1, 0], 0.5)
+    video = write(tmp_path / "in.mkv", lit)
+    result, notes = run(video, video, resume=True)
+    assert errors(result, lit).max() < 2
+    assert notes.count("flashes") == 1 and "corrected: frame 5, frame 20 (" in notes
 
 
 def stop(done, total):
@@ -211,6 +284,29 @@ def test_a_stopped_run_of_an_earlier_release_continues_as_it_began(tmp_path, mon
             run(source, stylized, stop, resume=True)
     assert np.array_equal(run(source, stylized, resume=True)[0], whole)
     assert not np.array_equal(run(source, stylized, resume=True)[0], whole)
+
+
+def test_a_single_video_resumes_from_the_state_of_release_1_7(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
+    video = write(tmp_path / "in.mkv", pan() * (1 + 0.05 * NOISE))
+    whole, _ = run(video, video)
+    with pytest.raises(Stop):
+        run(video, video, stop, resume=True)
+    paths = list(tmp_path.glob(".out.mkv.work/*.states"))
+    assert paths
+    for path in paths:
+        with safe_open(path, "np") as file:
+            structure = file.metadata()["structure"]
+        earlier = json.dumps(json.loads(structure, object_hook=as_in_release_1_7))
+        save_file(load_file(path), path, {"structure": earlier})
+    assert errors(run(video, video, resume=True)[0], whole).max() < 1
+
+
+def as_in_release_1_7(value):
+    if not value.get("class", "").endswith("RecentLight"):
+        return value
+    fields = {name: value["fields"][name] for name in ("thumbnail", "steps")}
+    return {"class": "scenivid.stages.colour_memory.light_steps.RecentLight", "fields": fields}
 
 
 def test_the_command_takes_one_video_and_never_guesses_the_output(source, capsys):

@@ -56,6 +56,7 @@ _MOVED_PACKAGES = {
     "scenivid.effects.people.": "scenivid.anime.faces.",
     "scenivid.imaging.drawing.": "scenivid.anime.drawing.",
     "scenivid.keyframes.rendering.": "scenivid.keyframe_rendering.",
+    "scenivid.stages.colour_memory.light_steps.Recent": "scenivid.stages.colour_memory.light_response.Recent",
     "scenivid.stages.persons.": "scenivid.anime.paints.",
 }
 """The beginnings of the paths that earlier releases stored, and the current ones."""

@@ -8,20 +8,22 @@ of a lamp's flicker. The fit is robust, and has so few terms that it can't descr
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.displacement import sample_planes
 from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.ramps import ramp
+from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.dis import Dis
 from scenivid.motion.sampler import ends_inside
 
 PIVOT = 0.45
 """The value at which the offset has no effect."""
-_WHITE = 0.96
+WHITE = 0.96
 """Value from which a highlight may be clipped."""
 _BLACK = 2 / 255
 _ROUNDS = 2
@@ -37,6 +39,9 @@ _OFFSET_RIDGE = 0.01
 """Variance of `pivot / I` below which a frame can't tell an offset from a gain."""
 _DETAIL_LEVELS = 100
 """Scales logarithms to the 8-bit levels that DIS takes."""
+_BAND_SHARE = (0.4, 0.7)
+"""Share of a profile that both halves of the frame have in common, over which it comes to count as bands."""
+_BAND_NOISE = 0.001**2
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,25 +55,22 @@ class LightStep:
     that which they don't, [2, 2]. A lamp's bands cross the whole frame."""
 
 
-@dataclass(frozen=True, eq=False)
-class RecentLight:
-    """What is known about a frame before any later one arrives."""
+def estimate_flow(now: Plane, before: Plane, dis: Dis) -> Plane:
+    """The flow between two thumbnails, which are RGB in [0, 1], [3, h, w]."""
+    # Both are clipped at the same light. The flow would otherwise follow the edge of a clipped area.
+    gain = float(np.median(((now + _BLACK) / (before + _BLACK)).ravel()[::_SAMPLE_STEP]))
+    now, before = np.minimum(now, gain), np.minimum(before, 1 / gain)
+    return np.ascontiguousarray(np.moveaxis(dis.between(_detail(now), _detail(before)), 2, 0))
 
-    thumbnail: Plane
-    steps: tuple[LightStep, ...]
-    """Those within reach that lead up to this frame; none at the beginning of a shot."""
 
-
-def measure_step(now: Plane, before: Plane, dis: Dis) -> LightStep:
-    """Compare two thumbnails, which are RGB in [0, 1], [3, h, w]."""
-    flow = np.ascontiguousarray(np.moveaxis(dis.between(_detail(now), _detail(before)), 2, 0))
-    before = sample_planes(list(before), flow, now.shape[1:])
+def measure_step(now: Plane, before: Plane, flow: Plane) -> LightStep:
+    """Compare a thumbnail with the previous one, which has been warped along `flow`."""
     ratio = np.log((now + _BLACK) / (before + _BLACK))
     level = (now + before) / 2 + _BLACK
     darkness: Plane = np.asarray(PIVOT / level - 1)
     grey_ratio, grey_level, grey_darkness = (one.mean(0, keepdims=True) for one in (ratio, level, darkness))
     precision = np.square(grey_level) * ends_inside(flow)
-    is_unclipped = np.maximum(now, before) < _WHITE
+    is_unclipped = np.maximum(now, before) < WHITE
     grey_precision = precision * is_unclipped.all(0)
     # Most of a frame may be black or white, and would then decide a median.
     samples = np.flatnonzero(grey_precision >= grey_precision.mean())[::_SAMPLE_STEP]
@@ -81,6 +83,31 @@ def measure_step(now: Plane, before: Plane, dis: Dis) -> LightStep:
     weight = _weigh(residue * grey_level, samples) * precision * is_unclipped + _LEAST_WEIGHT
     terms = [term.reshape(3, -1) for term in _fit(ratio, darkness, weight)[:-1]]
     return LightStep(np.concatenate(terms, 1), np.array(energies, np.float32))
+
+
+def find_bands(steps: Sequence[LightStep]) -> tuple[Plane, float]:
+    """How far the rows and the columns count as bands, [2], and the typical step of those bands."""
+    shared, separate = np.median([step.band_energies for step in steps], 0).clip(0).T
+    shares = ramp(shared / (shared + separate + _BAND_NOISE), *_BAND_SHARE)
+    return shares, float(np.sqrt(shares @ shared))
+
+
+def split_terms(terms: Plane, band_shares: Plane, height: int) -> list[Plane]:
+    """Return the gain, offset, rows and columns of a thumbnail of this height, each [3, n]."""
+    gain, offset, rows, columns = np.split(terms.astype(np.float32), [1, 2, 2 + height], 1)
+    return [gain, offset, np.float32(band_shares[0]) * rows, np.float32(band_shares[1]) * columns]
+
+
+def find_change(rgb: Plane, gain: Plane, offset: Plane, rows: Plane, columns: Plane) -> Plane:
+    """What the terms add to an image of any size, [3, H, W]."""
+    _, height, width = rgb.shape
+    down = np.exp(resize_linear(gain - offset + rows, (3, height)))[:, :, None]
+    across = np.exp(resize_linear(columns, (3, width)))[:, None]
+    change: Plane = np.multiply(down, across)
+    change -= 1
+    change *= rgb
+    change += PIVOT * offset[..., None]
+    return change
 
 
 def _fit(ratio: Plane, darkness: Plane, weight: Plane) -> tuple[Plane, ...]:

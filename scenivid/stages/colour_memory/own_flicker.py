@@ -2,7 +2,8 @@
 
 The steps of `light_steps` add up to the course of the light, and each frame is moved onto a line that is
 fitted to that course. A running median follows whatever lasts, such as a lamp or a fade, and what it leaves
-is the flicker. Only frames whose median differs by no more than the flicker enter the fit.
+is the flicker. Only frames whose median differs by no more than the flicker enter the fit. Each area
+then takes the share of that correction which `light_response` finds for it.
 """
 
 from __future__ import annotations
@@ -10,25 +11,45 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice, takewhile
+from math import ceil
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from scenivid.imaging import colour
+from scenivid.errors import join_names
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.colour_memory.light_steps import PIVOT, LightStep, RecentLight, measure_step
+from scenivid.stages.colour_memory.light_response import (
+    RecentLight,
+    Response,
+    find_shares,
+    measure_response,
+    trace_offsets,
+    warp,
+)
+from scenivid.stages.colour_memory.light_steps import (
+    estimate_flow,
+    find_bands,
+    measure_step,
+    split_terms,
+)
+from scenivid.stages.colour_memory.relight import find_overshoot, relight
 from scenivid.stages.colour_memory.stage import NAME
 from scenivid.stages.formats import FrameFormat, convert_format
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.pipeline import Stage
 
 _THUMBNAIL_SIDE = 256
+_IMAGE_SIDE = 1280
+"""The longest side at which steady pixels are found. Each waiting frame holds two planes of this size."""
+_RESPONSE_REACH = 6
+"""The frames on each side that tell how much of the flicker an area shows."""
 _LONGEST_REACH_S = 2.0
 """How far the fit reaches in each direction, at a consistency of 1."""
 _RATES_HZ = (24, 48)
@@ -46,12 +67,15 @@ _USUAL_SLOPE = 0.005
 _TREND_FRAMES = 6
 """Distance over which the slope of the medians is measured."""
 _FLASH = (0.3, 0.5)
-"""Correction over which a frame comes to be a flash, which is left alone. All of these are logarithms."""
-_MAX_DARKENING = 3
-"""How far a pixel may be darkened, in multiples of its distance from white."""
-_BAND_SHARE = (0.4, 0.7)
-"""Share of a profile that both halves of the frame have in common, over which it comes to count as bands."""
-_BAND_NOISE = 0.001**2
+"""Darkening over which a frame comes to be a flash, which is left alone. All of these are logarithms."""
+_BLACKOUT = (1.6, 2.0)
+"""Brightening over which a frame comes to be left alone, since it holds little but noise."""
+_DIP = 0.1
+"""Brightening from which the frames around such a frame belong to a dip to black, which is left alone too."""
+_SAME_LIGHT = 0.1
+"""Likeness below which a lasting change, such as another lamp, lies between two frames."""
+_MAX_LISTED = 20
+"""Frames that the note lists."""
 _BAND_FRAMES = 3
 """The amplitude of rolling bands, in multiples of their change in one frame."""
 
@@ -72,61 +96,102 @@ class MeasureLight(Stage):
         self._format, self._reach = format, reach
         height, width = working_size(*format.size, _THUMBNAIL_SIDE)
         self._size = max(height, 2), max(width, 2)  # the halves of a thumbnail are compared
+        reduction = ceil(max(format.size) / _IMAGE_SIDE)
+        self._image_size = tuple(ceil(side / reduction) for side in format.size)
         self._dis = Dis(Effort.SPARSE)
         self._state: RecentLight | None = None
 
     def __call__(self, frame: Frame) -> Frame:
         assert frame.rgb is not None
-        thumbnail = np.stack([resize(plane, self._size) for plane in frame.rgb])
-        steps: tuple[LightStep, ...] = ()
-        if self._state is not None and not frame.cut:
-            steps = (*self._state.steps, measure_step(thumbnail, self._state.thumbnail, self._dis))
-        self._state = RecentLight(thumbnail, steps[-self._reach :])
+        thumbnail, image = (
+            np.stack([resize(plane, size) for plane in frame.rgb]) for size in (self._size, self._image_size)
+        )
+        self._state = self._observe(thumbnail, image, None if frame.cut else self._state)
         result = convert_format(frame.source, self._format.depth, self._format.layout)
-        frame = replace(frame, rgb=None, planes=None, guide=None, result=result, observations=(self._state,))
+        observations = (replace(self._state, image=None),)
+        frame = replace(frame, rgb=None, planes=None, guide=None, result=result, observations=observations)
         return with_state(frame, self)
+
+    def _observe(self, thumbnail: Plane, image: Plane, previous: RecentLight | None) -> RecentLight:
+        if previous is None:
+            return RecentLight(thumbnail, (), (Response.first(thumbnail, image),), image)
+        flow = estimate_flow(thumbnail, previous.thumbnail, self._dis)
+        before = warp(previous.thumbnail, flow)
+        steps = (*previous.steps, measure_step(thumbnail, before, flow))[-self._reach :]
+        if previous.image is None:  # release 1.7 has stored this state
+            return RecentLight(thumbnail, steps, (Response.first(thumbnail, image),), image)
+        terms = split_terms(steps[-1].terms, find_bands(steps)[0], self._size[0])
+        response = measure_response((thumbnail, before), (image, previous.image), flow, terms)
+        earlier = previous.responses[-min(_RESPONSE_REACH, self._reach) :]
+        return RecentLight(thumbnail, steps, (*earlier, response), image)
 
 
 class LightQueue:
     """Takes the observations of consecutive frames, and corrects the frames, as `LookAhead` does."""
 
-    def __init__(self, reach: int) -> None:
-        self._reach = reach
-        self._waiting = deque[RecentLight]()
+    def __init__(self, reach: int, notes: list[str]) -> None:
+        self._reach, self._notes = reach, notes
+        self._waiting = deque[tuple[int, RecentLight]]()
+        self._left_alone: list[str] = []
+        self._note = ""
 
     @property
     def ready(self) -> int:
         return max(len(self._waiting) - self._reach, 0)
 
     def add(self, first: int, observations: Sequence[RecentLight]) -> None:
-        self._waiting.extend(observations)
+        self._waiting.extend(enumerate(observations, first))
 
     def correct(self, clip: Clip | StoredClip) -> Clip | StoredClip:
         """Remove the oldest observation, and return its frame without flicker."""
-        light = self._waiting.popleft()
-        later = takewhile(lambda one: one.steps, islice(self._waiting, self._reach))
+        number, light = self._waiting.popleft()
+        later = list(takewhile(lambda one: one.steps, (one for _, one in islice(self._waiting, self._reach))))
         steps = [*light.steps, *(one.steps[-1] for one in later)]
         if not steps:
             return clip
-        terms = _find_correction(steps, len(light.steps), self._reach, light.thumbnail.shape[1])
-        return _relight(clip, *terms)
+        now = len(light.steps)
+        course = np.cumsum([np.zeros_like(steps[0].terms), *(step.terms for step in steps)], 0)
+        course -= course[now]
+        band_shares, band_step = find_bands(steps)
+        weights, likeness = _weigh_frames(course[..., 0], now, self._reach, _BAND_FRAMES * band_step)
+        target = np.einsum("t,tcn->cn", weights, course)
+        if excess := _find_excess(target[:, 0] - course[..., 0], now):
+            self._report(number)
+            target *= 1 - excess
+
+        responses = [*light.responses, *(one.responses[-1] for one in later[:_RESPONSE_REACH])]
+        centre = len(light.responses) - 1
+        near = np.arange(len(responses)) + now - centre
+        offsets = trace_offsets(responses, centre)
+        # How an area follows a lasting change says nothing about its flicker.
+        is_flicker = np.minimum(likeness[near], likeness[near - 1]) > _SAME_LIGHT
+        shares = find_shares(responses, offsets, is_flicker, centre)
+
+        split = partial(split_terms, band_shares=band_shares, height=light.thumbnail.shape[1])
+        darkest = course[near, :, 0].mean(1).argmin()
+        darker = warp(responses[darkest].thumbnail, offsets[darkest])
+        overshoot = find_overshoot(light.thumbnail, darker, split(target - course[near[darkest]]))
+        return relight(clip, split(target), shares, overshoot)
+
+    def _report(self, number: int) -> None:
+        """Add a frame to the note on those that are left alone."""
+        self._left_alone.append(f"frame {number}")
+        if self._note:
+            self._notes.remove(self._note)
+        self._note = (
+            "flashes and dips to black aren't fully corrected: "
+            f"{join_names(self._left_alone, _MAX_LISTED)} (counted from 0 in the result)"
+        )
+        self._notes.append(self._note)
 
 
-def _find_correction(steps: Sequence[LightStep], now: int, reach: int, height: int) -> list[Plane]:
-    """Return the gain, offset, rows and columns, each [3, n], for the frame that follows `now` steps."""
-    course = np.cumsum([np.zeros_like(steps[0].terms), *(step.terms for step in steps)], 0)
-    shared, separate = np.median([step.band_energies for step in steps], 0).clip(0).T
-    row_share, column_share = ramp(shared / (shared + separate + _BAND_NOISE), *_BAND_SHARE)
-    band_flicker = _BAND_FRAMES * np.sqrt(row_share * shared[0] + column_share * shared[1])
-    weights = _weigh_frames(course[..., 0], now, reach, band_flicker)
-    terms = np.einsum("t,tcn->cn", weights, course - course[now]).astype(np.float32)
-    terms *= 1 - ramp(float(np.abs(terms[:, 0]).max()), *_FLASH)
-    gain, offset, rows, columns = np.split(terms, [1, 2, 2 + height], 1)
-    return [gain, offset, np.float32(row_share) * rows, np.float32(column_share) * columns]
+def _weigh_frames(gains: Plane, now: int, reach: int, band_flicker: float) -> tuple[Plane, Plane]:
+    """Weigh the frames by their gains, [t, 3].
 
-
-def _weigh_frames(gains: Plane, now: int, reach: int, band_flicker: float) -> Plane:
-    """The weights, [t], with which a course gives its fitted line at `now`. `gains` is [t, 3]."""
+    Returns:
+        The weights with which a course gives its fitted line at `now`, and how far each frame has the same
+        lasting light, from 0 to 1.
+    """
     # On its own, the long median would follow light that alternates from frame to frame.
     lasting = _running_median((gains + _running_median(gains, 1)) / 2, max(reach // 2, 1))
     deviations = np.abs(gains - lasting).max(1)
@@ -136,48 +201,28 @@ def _weigh_frames(gains: Plane, now: int, reach: int, band_flicker: float) -> Pl
     lag = min(_TREND_FRAMES, len(gains) - 1)
     trend = np.median(lasting[lag:] - lasting[:-lag], 0) / lag
     changes = np.abs(lasting - lasting[now] - np.outer(times, trend)).max(1)
-    weights = np.exp(-np.square(times / (_WIDTH * reach)) - np.square(changes / (_TOLERANCE * flicker)))
+    likeness = np.exp(-np.square(changes / (_TOLERANCE * flicker)))
+    weights = likeness * np.exp(-np.square(times / (_WIDTH * reach)))
     weights /= 1 + (deviations / (_OUTLIER * flicker)) ** 4
     centre = np.average(times, weights=weights)
     slopes = (times - centre) / (weights @ np.square(times - centre) + np.square(flicker / _USUAL_SLOPE))
-    return np.asarray(weights * (1 / weights.sum() - centre * slopes))
+    return weights * (1 / weights.sum() - centre * slopes), likeness
+
+
+def _find_excess(gains: Plane, now: int) -> float:
+    """How far a frame is left alone, from 0 to 1, given the gains that would correct all frames, [t, 3]."""
+    darkness = gains.max(1)
+    runs = np.cumsum(darkness < _DIP)
+    is_in_dip = (runs == runs[now]) & (darkness >= _DIP) & (darkness[now] >= _DIP)
+    deepest = darkness[is_in_dip].max(initial=0)
+    return max(ramp(float(-gains[now].min()), *_FLASH), ramp(float(deepest), *_BLACKOUT))
 
 
 def _running_median(course: Plane, side: int) -> Plane:
     """The median over this many frames on each side, which keeps steps and ramps as they are."""
+    if len(course) > 2:  # Tukey's rule for end points, since the first or last frame may be the outlier
+        ends, inner, innermost = course[[0, -1]], course[[1, -2]], course[[2, -3]]
+        first, last = np.median([ends, inner, 3 * inner - 2 * innermost], 0)
+        course = np.vstack([first, course[1:-1], last])
     padded = np.pad(course, ((side, side), (0, 0)), "edge")
     return np.asarray(np.median(sliding_window_view(padded, 2 * side + 1, 0), 2))
-
-
-def _relight(clip: Clip | StoredClip, *terms: Plane) -> Clip | StoredClip:
-    """Apply a correction to a clip of one frame."""
-    if isinstance(clip, Clip):
-        white = np.iinfo(clip.array.dtype).max
-        rgb = clip.array[0] / np.float32(white)
-        rgb += _find_change(rgb, *terms)
-        return replace(clip, array=np.rint(white * rgb.clip(0, 1)).astype(clip.array.dtype)[None])
-    matrix, levels = colour.MATRICES[clip.layout.matrix], colour.levels(clip.layout.full_range)
-    luma = colour.to_values(clip.luma[0], levels[0])
-    chroma = np.stack([colour.to_values(plane, levels[1]) for plane in clip.chroma[0]])
-    change = _find_change(colour.to_rgb(luma, chroma, matrix, clamped=True), *terms)
-    luma_change, chroma_change = colour.to_planes(change, matrix)
-    clip = replace(clip, luma=np.empty_like(clip.luma), chroma=np.empty_like(clip.chroma))
-    colour.to_bytes(luma + luma_change, levels[0], clip.luma[0])
-    for plane, out in zip(chroma + chroma_change, clip.chroma[0], strict=True):
-        colour.to_bytes(plane, levels[1], out)
-    return clip
-
-
-def _find_change(rgb: Plane, gain: Plane, offset: Plane, rows: Plane, columns: Plane) -> Plane:
-    """What the terms add to an image, [3, H, W]. Clipped highlights didn't flicker, and stay white."""
-    _, height, width = rgb.shape
-    down = np.exp(resize_linear(gain - offset + rows, (3, height)))[:, :, None]
-    across = np.exp(resize_linear(columns, (3, width)))[:, None]
-    change = np.multiply(down, across)
-    change -= 1
-    change *= rgb
-    change += PIVOT * offset[..., None]
-    headroom = 1 - rgb
-    np.minimum(change, headroom, out=change)
-    headroom *= -_MAX_DARKENING
-    return np.asarray(np.maximum(change, headroom, out=change))
