@@ -246,7 +246,7 @@ def test_implausible_input_is_reported(video: Path) -> None:
         with pytest.raises(InputError, match="no such"):
             scenivid.steady_film(*films, output, ALONE)
     with pytest.raises(ConfigError, match="one pipe"):
-        scenivid.steady_film("-", "-", output, replace(ALONE, glow=0.5))
+        scenivid.steady_film("-", "-", output, replace(ALONE, glow=0.3))
 
 
 def test_frames_are_matched_by_order_or_by_time() -> None:
