@@ -18,6 +18,7 @@ import sys
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import av
 import cv2
@@ -79,7 +80,9 @@ def crop(frame: np.ndarray, x: float, y: float, box: np.ndarray, size: np.ndarra
     whole = np.array(frame.shape[1::-1])
     box = np.minimum(box, whole).astype(int)
     left, top = np.clip(whole * (x, y) - box / 2, 0, whole - box).astype(int)
-    return cv2.resize(frame[top : top + box[1], left : left + box[0]], size, interpolation=cv2.INTER_AREA)
+    return cv2.resize(
+        frame[top : top + box[1], left : left + box[0]], size.tolist(), interpolation=cv2.INTER_AREA
+    )
 
 
 def make_edit(clip: Path, path: Path) -> None:
@@ -133,9 +136,9 @@ def record(source: Path, result: Path, options: dict[str, Any]) -> None:
             log["paints"][f"{cast.people.time_s:.3f}"] = (255 * one.brightness * one.swatches.paints).tolist()
         return states
 
-    Faces._update, PaintMixer.step = update_and_log, step_and_log
     options |= {name: Fraction(str(options[name])) for name in ("start", "duration") if name in options}
-    report = scenivid.stylize(source, result, sky="keep", overwrite=True, **options)
+    with patch.object(Faces, "_update", update_and_log), patch.object(PaintMixer, "step", step_and_log):
+        report = scenivid.stylize(source, result, sky="keep", overwrite=True, **options)
     log["characters"] = getattr(report, "characters", ())
     result.with_suffix(".json").write_text(json.dumps(log), encoding="utf-8")
 
@@ -148,7 +151,7 @@ def render(tree: Path, source: Path, result: Path, **options: Any) -> dict[str, 
         Program((sys.executable, __file__, "--record", "{source}", "{result}", text), tree).used(
             source, result
         )
-    return json.loads(result.with_suffix(".json").read_text(encoding="utf-8"))
+    return dict(json.loads(result.with_suffix(".json").read_text(encoding="utf-8")))
 
 
 def measure_skin(video: Path, faces: dict[str, Any]) -> float:
@@ -217,7 +220,7 @@ def check_excerpts(clips: list[Path], out: Path) -> None:
     print("|---|--:|")
     start, duration = _EXCERPT_S
     for clip in clips:
-        if scenivid.probe(clip).duration < start + duration:
+        if (scenivid.probe(clip).duration or 0) < start + duration:
             continue
         whole = render(HERE, clip, out / "now" / f"whole-{clip.name}", duration=round(start + duration, 3))
         excerpt = render(HERE, clip, out / "now" / f"excerpt-{clip.name}", start=start, duration=duration)

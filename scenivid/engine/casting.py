@@ -29,5 +29,6 @@ def cast_people(
         if faces is not None:
             choices |= faces.choose_for_role(role)
         if str(choices):
-            characters.append(f"{FacePoint.rounded(*place.centre, time_s)}:{choices}")
+            x, y = place.centre
+            characters.append(f"{FacePoint.rounded(x, y, time_s)}:{choices}")
     return survey, faces, tuple(characters)

@@ -188,9 +188,9 @@ def measure_matte(
         ears = update_ears(ears, head)
         glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
     if facial_hair and attire.role.facial_hair and attire.cut is None:
-        facial_hair = _approach(before and before.facial_hair, attire.role.facial_hair)
+        facial_hair = _approach(before.facial_hair if before else None, attire.role.facial_hair)
     if glasses and attire.role.rims:
-        glasses = _approach(before and before.glasses, attire.role.rims)
+        glasses = _approach(before.glasses if before else None, attire.role.rims)
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
     zones = find_zones(head, seen.eyes, visibility, attire)

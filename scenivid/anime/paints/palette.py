@@ -174,7 +174,7 @@ def decide_complexion(
     agreeing = np.dot(qualities, [abs(view.colours.tone - colours.tone) < _AGREEING for view in views])
     as_filmed = np.average([apparent_tone(filmed[0]) for filmed, _ in balanced], weights=weights)
     trust = ramp(as_filmed - colours.tone, *_DIM) * (1 - ramp(colours.tone, *_DARK))
-    remaining = lerp(1, max(1 / max(agreeing, 1), _SHARED_ERROR), trust)
+    remaining = float(lerp(1, max(1 / max(agreeing, 1), _SHARED_ERROR), trust))
     colours = replace(colours, tone_margin=remaining * colours.tone_margin)
     tones = [_choose_tone(filmed[0], scene.gain, colours) for filmed, scene in balanced]
     complexion = Complexion(float(np.average(tones, weights=weights)))

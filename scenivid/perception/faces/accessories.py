@@ -58,7 +58,7 @@ class Accessories:
     def adopt(self, known: Accessories | None) -> Accessories:
         """Take the beard from `combine`, and the glasses until a clear view of this shot contradicts them."""
         if known is None or self.views.any():
-            return replace(self, known_beard=known and known.beard.on)
+            return replace(self, known_beard=known.beard.on if known else None)
         return Accessories(
             glasses=Fader(known.glasses.on),
             dark_lenses=Fader(known.dark_lenses.on),
