@@ -52,7 +52,6 @@ _FAINTEST_BEARD = 0.05  # the same below which it has found no trace of one
 _FAINTEST_MOUTH = 0.15
 _OWN_MOUTH = np.array([(0, 0.7), (1.4, 0.8)])  # an ellipse: its offset from the middle of the face, and radii
 _BELOW_EARS = (0.7, 1.1)  # a ramp of y; a mask of the whole frame is too coarse for them
-_NO_SKIN = (0.4, 0.15)  # a ramp of that mask
 _SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
@@ -168,7 +167,7 @@ class Head:
         to_mask = invert(map_to_crop(self.face, parser_view(size[0]), self.frame.size, skin.shape))
         y = np.linspace(*_PARSER_BOX[1::2], size[0])[:, None]
         parts = self.parts.copy()
-        parts[SKIN] *= 1 - ramp(y, *_BELOW_EARS) * ramp(warp_affine(skin, to_mask, size), *_NO_SKIN)
+        parts[SKIN] *= 1 - ramp(y, *_BELOW_EARS) * (1 - warp_affine(skin, to_mask, size))
         head = replace(self)
         vars(head).update(vars(self), parts=parts)  # no cached plane depends on that class
         return head
