@@ -30,7 +30,7 @@ from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
-from scenivid.perception.faces.identity import ChosenFace, read_appearance
+from scenivid.perception.faces.identity import OTHER_PERSON, ChosenFace, pattern_change, read_appearance
 from scenivid.perception.faces.roster import Appearance
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker, is_same_size
 from scenivid.perception.people_parser import Parser
@@ -156,6 +156,7 @@ class FaceSearch:
         chosen.find(tracks, canvas, 0.0)
         last = Sighting(self.time_s, self.places[number])
         hidden: list[Sighting] = []
+        look = chosen.appearance if track.has_mesh else None
         for frames, clip in enumerate(self._frames(direction), 1):
             time_s = clip.pts[0] - self._info.start
             unseen_s = float(abs(time_s - last.time_s))
@@ -168,6 +169,9 @@ class FaceSearch:
             found, others = chosen.find(tracks, canvas, unseen_s)
             if ending == "transition" and (found is None or chosen.has_changed(canvas)):
                 break
+            previous, look = look, read_appearance(found.face, canvas) if found and found.has_mesh else None
+            if previous is not None and look is not None and pattern_change(previous, look) > OTHER_PERSON:
+                break  # a cut that wasn't detected has put another face in its place
             if found is not None:
                 now = Sighting(time_s, FacePlace.of(found.face, canvas.size), _places(others, canvas))
                 yield from (one.between(last, now) for one in hidden)

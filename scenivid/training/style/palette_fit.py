@@ -87,7 +87,7 @@ def fit_palette(
     for _ in range(_STEPS):
         lut = _sum_levels(list(levels.values()))
         terms, predict_drift = _evaluate(lut, sampler.sample(), line_lab, skin, sampler.colourfulness, random)
-        loss = sum(_WEIGHTS[name] * terms[name] for name in terms)
+        loss = sum((_WEIGHTS[name] * terms[name] for name in terms), lut.new_zeros(()))
         if limits_drift:
             drift = predict_drift()
             loss = multiplier * drift + loss
