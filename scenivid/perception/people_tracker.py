@@ -154,8 +154,8 @@ class PeopleTracker:
         known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
         role = person.role
         if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
-            is_open = role is None or person.doubt or known.doubt.max() > _IN_DOUBT
-            if self.roster and is_open:
+            is_doubted = person.doubt or seen.replaced or known.doubt.max() > _IN_DOUBT
+            if self.roster and (role is None or is_doubted):
                 role = match_person(self.roster, Appearance.read(head, seen.visibility.mesh.on), taken, role)
                 known = known.adopt(None if role is None else self.roster[role].accessories)
             known = known.add_view(head, seen.track.has_mesh, now.time_s)

@@ -21,7 +21,8 @@ def roster(*places):
     [
         ([0, 3, 0.2, 3.3], range(4), [[0, 2], [1, 3]]),
         ([0, 0.7, 1.4, 2.1], range(4), [[0, 1, 2, 3]]),
-        ([0, 0.1, 1.0, 1.1], range(4), [[0, 1], [2, 3]]),
+        ([0, 0.15, 1.0, 1.15], range(4), [[0, 1], [2, 3]]),
+        ([0, 0.05, 0.85, 0.9], range(4), [[0, 1, 2, 3]]),
         ([0, 0.6, 1.6, 2.2], range(4), [[0, 1, 2, 3]]),
         ([0, 0.1, 1.0], range(3), [[0, 1, 2]]),
         ([0, 0.2, 0.01, 0.21], [0, 0, 1, 1], [[0, 2], [1, 3]]),
@@ -30,6 +31,7 @@ def roster(*places):
         "strangers",
         "a slow turn",
         "steady lookalikes",
+        "two steady shots",
         "restless views",
         "a covered face",
         "twins in one frame",

@@ -81,7 +81,9 @@ class Shot:
         found = {one.x: FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 1.0) for one in self.found}
         places = {number: HeadPlace.of(face, SIZE) for number, face in found.items()}
         faces = {
-            number: SimpleNamespace(is_seen=True, visibility=self.visibility, track=FaceTrack(number, face))
+            number: SimpleNamespace(
+                is_seen=True, replaced=0.0, visibility=self.visibility, track=FaceTrack(number, face)
+            )
             for number, face in found.items()
         }
         now = before.advance_clock(time_s)

@@ -177,11 +177,17 @@ class PaintMixer:
             if one.number in moved.persons
         }
         waited_s = moved.waited_s + elapsed_s
-        if waited_s >= (_TRANSITION_INTERVAL_S if handover.light or handover.content else _INTERVAL_S):
+        # A face can become another person's without a detected cut. Only a role has steady paints.
+        recast = {one.number: seen.replaced for one, seen in cast.people.with_faces if one.role is not None}
+        is_changing = handover.light or handover.content or any(recast.values())
+        if waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):
             persons |= self._measure(persons, cast, frame)
             waited_s = 0.0
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
-        persons = {number: one.settle(elapsed_s, handed_over) for number, one in persons.items()}
+        persons = {
+            number: one.settle(elapsed_s, max(handed_over, recast.get(number, 0)))
+            for number, one in persons.items()
+        }
         if moved.map is None or not persons:
             return self._map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)

@@ -72,6 +72,8 @@ _PALE = (6.0, 4.4)
 """The tone over which a paint becomes pale enough for that."""
 _FILL = (1.15, 2.0)
 """The most by which skin is brightened beyond the scene's exposure, at night and by day."""
+_KNOWN_FILL = (1.15, 2.5)
+"""The same for a known tone. The reserve keeps its paint in a slightly dimmer shot."""
 _POOR_LIGHT = 0.1
 """The least `ColourView.lighting`."""
 
@@ -210,7 +212,7 @@ def mix_paints(
 
     hair_paint = _mix_hair(balanced, own, colours, scene.daylight) if own.hair is None else own.hair
     in_daylight = np.array([choices.skin or own.skin, choices.hair or hair_paint])
-    fill = lerp(*_FILL, scene.daylight * (1 - intended))
+    fill = lerp(*(_KNOWN_FILL if known else _FILL), scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
     paints *= scene.ambient ** ((1 - intended) * ramp(tone, *_PALE))

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from itertools import combinations
 from math import inf
 
 import numpy as np
@@ -21,12 +22,14 @@ from scenivid.perception.faces.head import Head, parser_view
 from scenivid.perception.faces.identity import pattern_change, read_appearance
 from scenivid.perception.people_parser import CLOTHES, FACE, FACIAL_HAIR, GLASSES, HAIR, HAT
 
-_SAME_PERSON = 0.8
+_SAME_PERSON = 0.75
 """The distance within which two views join their groups."""
+_ALIKE = 0.95
+"""The same for the mean distance between the views of two groups."""
 _LIKELY = 1.0
 """The same within which a single face joins the nearest person."""
 _STRETCH = 2.0
-_FARTHEST = 1.15
+_FARTHEST = 1.05
 """Groups whose own views vary are joined across this many times their longest link, up to this distance."""
 _RUNNER_UP = 1.2
 """A match is doubtful unless the next person is this many times as far away."""
@@ -44,27 +47,29 @@ class _Region:
 
 
 _REGIONS = (
-    _Region((FACE,), level=1.4, hue=0.5),
-    _Region((HAIR, HAT), level=0.7, hue=6.5),
-    _Region((CLOTHES,), level=0.35, hue=1.8),
+    _Region((FACE,), level=1.2, hue=3.0),
+    _Region((HAIR, HAT), level=0.4, hue=7.0),
+    _Region((CLOTHES,), level=0.25, hue=1.7),
 )
 _BANDS = ((0.1, 0.5), (0.5, 0.9))
 """Quantiles of luma between which a region is averaged, so that a pattern has two colours."""
 _PURITY = 4
 """Power of the parser's probability in a pixel's weight. A soft border holds other things."""
+_OWN_SIGMA = 1.5
+"""Head units to either side over which a pixel's weight falls, since it may be a neighbour's."""
 _LEAST_AREA = 0.008
 """The share of the crop below which a region's colour is unknown."""
 _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 _SIZED = [HAIR, FACIAL_HAIR, GLASSES]
-_SIZE_WEIGHT = 1.3
+_SIZE_WEIGHT = 1.1
 """Of the square root of the share of the crop that each of those covers."""
 _TONE_WEIGHT = 0.16
 """Of a step of `PersonColours.tone`."""
-_PATTERN_WEIGHT = 1.6
+_PATTERN_WEIGHT = 1.3
 """Of the `pattern_change` of the face."""
 _UNKNOWN_REGION = 0.12
-_UNKNOWN_PATTERN = 0.22
+_UNKNOWN_PATTERN = 0.24
 """Distances that stand in for a missing cue. They lie between those of one person and those of two."""
 _MESH_STEP = 4
 """Every fourth point of the mesh is enough for a median."""
@@ -87,11 +92,14 @@ class Appearance:
         face = head.face
         view = parser_view(head.parts.shape[1])
         crop = View(compose(face.matrix, view.matrix), view.size).read(head.frame)
+        across = (np.arange(view.size[1]) - (view.size[1] - 1) / 2) * view.scale
+        own = np.exp(-0.5 * (across / _OWN_SIGMA) ** 2)
+        own /= own.mean()
         colours = colour_estimator()(head_view(face.centre, face.unit, face.roll).read(head.frame))
         return cls(
             pattern=read_appearance(face, head.frame)[::_MESH_STEP] if has_mesh else None,
-            regions=np.array([_read_region(region, crop, head.parts) for region in _REGIONS]),
-            sizes=_SIZE_WEIGHT * np.sqrt(head.parts[_SIZED].mean((1, 2))),
+            regions=np.array([_read_region(region, crop, head.parts, own) for region in _REGIONS]),
+            sizes=_SIZE_WEIGHT * np.sqrt((own * head.parts[_SIZED]).mean((1, 2))),
             tone=_TONE_WEIGHT * colours.tone,
         )
 
@@ -141,28 +149,27 @@ def match_person(
 
 def group_views(faces: Sequence[Appearance], frames: Sequence[object]) -> list[list[int]]:
     """The indices of each person's views, by single linkage. Faces in one frame are different people."""
-    pairs = sorted(
-        (distance, first, second)
-        for second in range(len(faces))
-        for first in range(second)
-        if (distance := faces[first].distance(faces[second])) < _FARTHEST
-    )
+    distances = np.zeros((len(faces), len(faces)))
+    for first, second in combinations(range(len(faces)), 2):
+        distances[first, second] = distances[second, first] = faces[first].distance(faces[second])
+    pairs = sorted(np.argwhere(np.triu(distances < _FARTHEST, 1)).tolist(), key=lambda pair: distances[*pair])
     groups = [[index] for index in range(len(faces))]
     longest_link = [inf] * len(faces)
-    for distance, first, second in pairs:
+    for first, second in pairs:
+        distance = distances[first, second]
         one, other = groups[first], groups[second]
         least = _LIKELY if min(len(one), len(other)) == 1 else _SAME_PERSON
         reach = max(least, _STRETCH * min(longest_link[first], longest_link[second]))
         share_frame = not {frames[view] for view in one}.isdisjoint(frames[view] for view in other)
-        if not share_frame and distance < reach:
+        if not share_frame and (distance < reach or distances[np.ix_(one, other)].mean() < _ALIKE):
             one += other
             for view in one:
                 groups[view], longest_link[view] = one, distance
     return [sorted(group) for index, group in enumerate(groups) if index == min(group)]
 
 
-def _read_region(region: _Region, crop: Array, parts: Array) -> Array:
-    weights = parts[list(region.classes)].sum(0).ravel() ** _PURITY
+def _read_region(region: _Region, crop: Array, parts: Array, own: Array) -> Array:
+    weights = np.ravel(own * parts[list(region.classes)].sum(0) ** _PURITY)
     if weights.mean() < _LEAST_AREA:
         return np.full((len(_BANDS), 4), np.nan)
     colours = crop.reshape(-1, 3)
