@@ -1,11 +1,13 @@
-"""When the sky's segmenter runs."""
+"""When the sky's segmenter runs, and what is believed of its results."""
 
 import numpy as np
+import pytest
 from landscapes import by_colour, canvas, landscape
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.presence import observe
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.sky import SkyDetection
 
 SIZE = 216, 384
 LOST = PlaneMotion(np.zeros((*SIZE, 2), np.float32), np.zeros(SIZE, np.float32))
@@ -27,3 +29,19 @@ def test_an_object_that_appears_in_the_sky_is_seen_in_that_frame():
     entered[20:50, 100:130] = 0.6, 0.45, 0.35
     before, after = follow([landscape(*SIZE), entered])
     assert before.shown[35, 115] > 0.9 and after.shown[35, 115] < 0.1
+
+
+@pytest.mark.parametrize(
+    ("chance", "light", "stays"),
+    [(0.5, 1.0, True), (0.5, 0.7, False), (0.0, 1.0, False)],
+    ids=["doubted", "doubted and changed", "ruled out"],
+)
+def test_an_accepted_sky_stays_as_long_as_its_footage_does(chance, light, stays):
+    rgb = landscape(*SIZE)
+    found = by_colour(rgb)
+    presence = observe(None, Scene(canvas(rgb), canvas(rgb)), lambda _: found, 0.0)
+    later = Scene(canvas(light * rgb), canvas(rgb), cut=False)
+    for _ in range(40):
+        presence = observe(presence, later, lambda _: SkyDetection(chance * found.sky, False), 1 / 8)
+    assert presence.opacity == stays
+    assert not stays or presence.shown[:90].min() > 0.95

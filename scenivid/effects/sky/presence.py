@@ -83,7 +83,7 @@ class _Decision:
     confirm_s: float = 0.25
     """How long the segmenter must be sure of a new sky."""
     lose_s: float = 1.5
-    """How long it must doubt a shown one."""
+    """How long it must doubt a shown one whose footage has changed."""
     fade_s: float = 0.5
     """Duration of the crossfade."""
     sliver: float = 0.04
@@ -141,7 +141,7 @@ class Presence(MaskTrack):
     stirred: Plane
     """0..1: where things have recently moved by themselves. Flow drags the sky along with them."""
     sure: bool
-    """Whether the segmenter was sure in its last run that there is sky."""
+    """Whether the segmenter's last run found sky, or left the accepted one in place."""
     accepted: bool
     """Whether the sky is replaced."""
     doubt_s: float
@@ -154,6 +154,8 @@ class Presence(MaskTrack):
     """As `estimate`, for water."""
     seen: Plane | None = None
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
+    colour: tuple[float, ...] | None = None
+    """The sky's mean RGB when the segmenter last confirmed it."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
@@ -200,6 +202,7 @@ def _start(scene: Scene, segment: Segmenter) -> Presence:
         water=found.water,
         latest_water=found.water,
         seen=scene.small,
+        colour=_mean_colour(scene.small, found.sky),
     )
 
 
@@ -262,6 +265,7 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
     """Take in a result of the segmenter."""
     sky, sure, water = found
     carried = now.estimate > 0.5
+    colour = _mean_colour(rgb, sky) if sure else now.colour
     is_found_again = bool(np.sum((sky > _CERTAIN) & carried) > _HOLDING.found_again * np.sum(carried))
     if now.opacity > 0 and not (sure and is_found_again):
         held = _hold(now.estimate, rgb)
@@ -269,13 +273,30 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
             sky = np.maximum(sky * cv.dilate(now.estimate, square_kernel(_HOLDING.growth_px)), held)
-            sure = now.accepted and is_found_again
+            sure = now.accepted and (is_found_again or _is_same_sky(now, found.sky, rgb))
     unseen = np.zeros_like(sky) if now.unseen is None else now.unseen
     at_once = unseen * ~_new_patches(sky, now.shown)  # a new patch of sky still fades in
     shown_water = now.water
     if shown_water is not None and water is not None:
         shown_water = lerp(shown_water, np.minimum(water, shown_water.max()), unseen)
-    return replace(now.accept(sky, at_once), water=shown_water, latest_water=water, sure=sure, seen=rgb)
+    now = now.accept(sky, at_once)
+    return replace(now, water=shown_water, latest_water=water, sure=sure, seen=rgb, colour=colour)
+
+
+def _is_same_sky(now: Presence, probability: Plane, rgb: Plane) -> bool:
+    """Whether the carried sky still has the colour in which it was confirmed, and isn't ruled out.
+
+    The segmenter judges a plain sky by its surroundings, so it comes to doubt one in a close-up.
+    """
+    if now.colour is None:
+        return False
+    change = np.abs(np.subtract(_mean_colour(rgb, now.estimate), now.colour)).sum()
+    chance = cv.mean(probability, (now.estimate > 0.5).view(np.uint8))[0]
+    return bool(change < max(_HOLDING.alike) and chance > min(_HOLDING.possible))
+
+
+def _mean_colour(image: Plane, sky: Plane) -> tuple[float, ...]:
+    return tuple(cv.mean(image, (sky > 0.5).view(np.uint8))[:3])
 
 
 def _rate_sky(now: Presence) -> Plane:
