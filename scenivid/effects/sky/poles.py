@@ -40,10 +40,7 @@ _LEAN_PX = 3
 
 def find_poles(luma: Plane, sky: Plane, side: int) -> Plane:
     """Return 1 on poles, given the source's luma and the probability of sky, [h, w], and the long side."""
-    across = np.ones((1, _odd(side * _WIDEST)), np.uint8)
-    lighter = cv.morphologyEx(luma, cv2.MORPH_TOPHAT, across)
-    darker = cv.morphologyEx(luma, cv2.MORPH_BLACKHAT, across)
-    contrast = cv.max(lighter, darker)
+    contrast = _narrow_contrast(luma, _odd(side * _WIDEST))
     sure = smoothstep(sky, *_SURE) + 1e-4
     sky_luma = masked_mean(luma, sure, side * _SURROUNDINGS)
     distinct = np.minimum(contrast, _SKY_DIFFERENCE_GAIN * np.abs(luma - sky_luma))
@@ -58,6 +55,16 @@ def find_poles(luma: Plane, sky: Plane, side: int) -> Plane:
     foot = int(side * _FOOT)
     below = cv.dilate(poles * sure, np.ones((foot + 1, _LEAN_PX), np.uint8), anchor=(_LEAN_PX // 2, foot))
     return np.asarray(np.maximum(poles, below * smoothstep(contrast, *_FOOT_CONTRAST)), np.float32)
+
+
+def _narrow_contrast(luma: Plane, width: int) -> Plane:
+    """How much lighter or darker than both of its sides each thing is that is narrower than `width`."""
+    # Without a margin, the tip of a cloud that enters the frame would be narrow too.
+    padded = cv.copyMakeBorder(luma, 0, 0, width, width, cv2.BORDER_REPLICATE)
+    across = np.ones((1, width), np.uint8)
+    lighter = cv.morphologyEx(padded, cv2.MORPH_TOPHAT, across)
+    darker = cv.morphologyEx(padded, cv2.MORPH_BLACKHAT, across)
+    return np.asarray(cv.max(lighter, darker)[:, width:-width])
 
 
 def _odd(length: float) -> int:

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
+from scenivid.effects.sky.doubt import resolve_doubt
 from scenivid.effects.sky.water import above_water, whole_water
 from scenivid.imaging.filters import masked_mean, square_kernel
 from scenivid.imaging.planes import Plane, cv
@@ -368,11 +369,13 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> SkyDetection:
     margins = rows.start, height - rows.stop, columns.start, width - columns.stop
 
     def framed(plane: Plane) -> Plane:
-        return np.asarray(cv.copyMakeBorder(resize(plane, image.shape[:2]), *margins, cv.BORDER_REFLECT))
+        return np.asarray(cv.copyMakeBorder(plane, *margins, cv.BORDER_REFLECT))
 
+    size = image.shape[:2]
+    sky = resolve_doubt(resize(sky, size), image)
     if water is not None:
-        sky = sky * above_water(water)
-        water = whole_water(resize(water, image.shape[:2]), image)
+        sky = sky * resize(above_water(water), size)
+        water = whole_water(resize(water, size), image)
     return SkyDetection(framed(sky), sure, None if water is None else framed(water))
 
 
