@@ -7,9 +7,9 @@ from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
 
 
-def at(place):
-    """Two of these are as far apart as their places."""
-    return Appearance(np.zeros((4, 3)), np.zeros((3, 2, 4)), np.zeros(3), tone=place)
+def at(place, pose=0.0):
+    """Two of these are as far apart as their places, plus their poses."""
+    return Appearance(np.zeros((4, 3)), np.zeros((3, 2, 4)), np.array([pose, 0, 0]), tone=place)
 
 
 def roster(*places):
@@ -23,8 +23,7 @@ def roster(*places):
         ([0, 0.7, 1.4, 2.1], range(4), [[0, 1, 2, 3]]),
         ([0, 0.15, 1.0, 1.15], range(4), [[0, 1], [2, 3]]),
         ([0, 0.05, 0.85, 0.9], range(4), [[0, 1, 2, 3]]),
-        ([0, 0.6, 1.6, 2.2], range(4), [[0, 1, 2, 3]]),
-        ([0, 0.1, 1.0], range(3), [[0, 1, 2]]),
+        ([0, 0.1, 1.02], range(3), [[0, 1, 2]]),
         ([0, 0.2, 0.01, 0.21], [0, 0, 1, 1], [[0, 2], [1, 3]]),
     ],
     ids=[
@@ -32,13 +31,18 @@ def roster(*places):
         "a slow turn",
         "steady lookalikes",
         "two steady shots",
-        "restless views",
         "a covered face",
         "twins in one frame",
     ],
 )
 def test_views_are_grouped_into_people(places, frames, groups):
     assert group_views([at(place) for place in places], frames) == groups
+
+
+@pytest.mark.parametrize(("turn", "people"), [(0.3, 2), (0.5, 1)])
+def test_groups_whose_own_views_vary_are_joined_across_a_wider_gap(turn, people):
+    views = [at(place, pose) for place in (0, 0.82) for pose in (0, turn)]
+    assert len(group_views(views, range(4))) == people
 
 
 def test_a_doubtful_face_is_matched_to_nobody():
@@ -52,7 +56,12 @@ def test_two_faces_of_a_frame_are_not_one_person():
 
 
 def test_a_face_keeps_its_person_until_it_is_clearly_another():
-    assert [match_person(roster(0, 1.5), at(place), current=0) for place in (-1.4, 0.8, 1.4)] == [0, 0, 1]
+    assert [match_person(roster(0, 1.5), at(place), current=0) for place in (-1.4, -1.2, 0.8, 1.4)] == [
+        None,
+        0,
+        0,
+        1,
+    ]
 
 
 def test_a_region_that_does_not_show_neither_proves_nor_forbids_a_match():

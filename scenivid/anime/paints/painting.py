@@ -177,8 +177,8 @@ class PaintMixer:
             if one.number in moved.persons
         }
         waited_s = moved.waited_s + elapsed_s
-        # A face can become another person's without a detected cut. Only a role has steady paints.
-        recast = {one.number: seen.replaced for one, seen in cast.people.with_faces if one.role is not None}
+        # A face can become another person's without a detected cut.
+        recast = {one.number: seen.replaced for one, seen in cast.people.with_faces}
         is_changing = handover.light or handover.content or any(recast.values())
         if waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):
             persons |= self._measure(persons, cast, frame)

@@ -22,18 +22,17 @@ from scenivid.perception.faces.head import Head, parser_view
 from scenivid.perception.faces.identity import pattern_change, read_appearance
 from scenivid.perception.people_parser import CLOTHES, FACE, FACIAL_HAIR, GLASSES, HAIR, HAT
 
-_SAME_PERSON = 0.75
+_SAME_PERSON = 0.8
 """The distance within which two views join their groups."""
-_ALIKE = 0.95
-"""The same for the mean distance between the views of two groups."""
+_ALIKE = (0.95, 1.2)
+_STRETCH = 2.2
+"""The same for the mean distance between two groups, which is this many times their longest link within those
+limits. Two steady groups need more evidence than two whose own views vary."""
 _LIKELY = 1.0
-"""The same within which a single face joins the nearest person."""
-_STRETCH = 2.0
-_FARTHEST = 1.05
-"""Groups whose own views vary are joined across this many times their longest link, up to this distance."""
+"""The distance within which a single face is the nearest person."""
 _RUNNER_UP = 1.2
 """A match is doubtful unless the next person is this many times as far away."""
-_LOYALTY = 0.6
+_LOYALTY = 0.75
 """A factor of the distance to the person whom a face has been so far."""
 
 
@@ -152,19 +151,19 @@ def group_views(faces: Sequence[Appearance], frames: Sequence[object]) -> list[l
     distances = np.zeros((len(faces), len(faces)))
     for first, second in combinations(range(len(faces)), 2):
         distances[first, second] = distances[second, first] = faces[first].distance(faces[second])
-    pairs = sorted(np.argwhere(np.triu(distances < _FARTHEST, 1)).tolist(), key=lambda pair: distances[*pair])
+    pairs = sorted(np.argwhere(np.triu(distances < _LIKELY, 1)).tolist(), key=lambda pair: distances[*pair])
     groups = [[index] for index in range(len(faces))]
     longest_link = [inf] * len(faces)
     for first, second in pairs:
-        distance = distances[first, second]
         one, other = groups[first], groups[second]
-        least = _LIKELY if min(len(one), len(other)) == 1 else _SAME_PERSON
-        reach = max(least, _STRETCH * min(longest_link[first], longest_link[second]))
-        share_frame = not {frames[view] for view in one}.isdisjoint(frames[view] for view in other)
-        if not share_frame and (distance < reach or distances[np.ix_(one, other)].mean() < _ALIKE):
+        if not {frames[view] for view in one}.isdisjoint(frames[view] for view in other):
+            continue
+        reach = np.clip(_STRETCH * min(longest_link[first], longest_link[second]), *_ALIKE)
+        is_near = distances[first, second] < (_ALIKE[0] if min(len(one), len(other)) == 1 else _SAME_PERSON)
+        if is_near or distances[np.ix_(one, other)].mean() < reach:
             one += other
             for view in one:
-                groups[view], longest_link[view] = one, distance
+                groups[view], longest_link[view] = one, distances[first, second]
     return [sorted(group) for index, group in enumerate(groups) if index == min(group)]
 
 
