@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
@@ -21,11 +22,13 @@ def region_mean(values: Plane, rgb: Plane, reach: float, edge: float) -> Plane:
         reach, edge: the distance in pixels, and the sum of colour steps, that cut a pixel's weight to 1 / e.
     """
 
-    def links(image: Plane) -> Plane:
-        steps = cv.transform(cv.absdiff(image, np.roll(image, 1, 0)), np.ones((1, 3), np.float32))
+    def links(shift: tuple[int, int]) -> Plane:
+        down, right = shift
+        shifted = cv.copyMakeBorder(rgb, down, 0, right, 0, cv2.BORDER_REPLICATE)[: len(rgb), : rgb.shape[1]]
+        steps = cv.transform(cv.absdiff(rgb, shifted), np.ones((1, 3), np.float32))
         return np.asarray(np.exp(-np.maximum(steps - _GRADIENT, 0) / edge - 1 / reach), np.float32)
 
-    across, down = links(cv.transpose(rgb)), links(rgb)
+    across, down = cv.transpose(links((0, 1))), links((1, 0))
     # Each pass leaves streaks, which the shorter reach of the later ones evens out.
     for link in (across, down, across, 0.9 * down, 0.8 * across, 0.5 * down):
         values = _column_mean(cv.transpose(values), np.asarray(link, np.float32))

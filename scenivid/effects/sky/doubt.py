@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import gradient_magnitude, masked_mean, square_kernel
@@ -77,6 +78,8 @@ _LIMBS = _Limbs()
 
 def resolve_doubt(sky: Plane, rgb: Plane) -> Plane:
     """Raise a probability of sky, [h, w], on the clouds of an image, and lower it on thin objects."""
+    if sky.max() <= _CLOUDS.sky:  # both need certain sky beside them
+        return sky
     luma = luma_of(rgb)
     limbs, spared = _find_limbs(sky, luma)
     raised = lerp(sky, 1, _find_clouds(sky, rgb, luma) * (1 - spared))
@@ -85,24 +88,26 @@ def resolve_doubt(sky: Plane, rgb: Plane) -> Plane:
 
 def _find_clouds(sky: Plane, rgb: Plane, luma: Plane) -> Plane:
     side = max(sky.shape)
-    levels = _CLOUDS.levels
-    red, green, blue = cv.split((rgb.clip(0, 1) * (levels - 1) + 0.5).astype(np.int32))
-    bins = (red * levels + green) * levels + blue
     is_sky = sky > _CLOUDS.sky
-    in_sky = np.bincount(bins[is_sky], minlength=levels**3)
-    lighter = (levels + 1) * levels + 1  # the sunlit top of a cloud may be lighter than any other
-    in_sky[lighter:] = np.maximum(in_sky[lighter:], in_sky[:-lighter])
-    on_ground = np.bincount(bins[sky < _CLOUDS.ground], minlength=levels**3)
-    shares = in_sky / (in_sky + on_ground + _CLOUDS.rare * sky.size)
-    alike = smoothstep(shares.astype(np.float32), *_CLOUDS.share).take(bins)
-    alike = cv.medianBlur(alike, _CLOUDS.median_px)
-
     slope = np.minimum(gradient_magnitude(cv.medianBlur(luma, _CLOUDS.median_px)), _CLOUDS.steepest)
     open_sky = cv.erode(is_sky.view(np.uint8), square_kernel(side * _CLOUDS.skyline))
-    cloudiness = masked_mean(slope, open_sky.astype(np.float32), side * _CLOUDS.reach)
+    cloudy = smoothstep(masked_mean(slope, open_sky.astype(np.float32), side * _CLOUDS.reach), *_CLOUDS.slope)
     without_pits = cv.morphologyEx(sky, cv2.MORPH_CLOSE, square_kernel(side * _CLOUDS.pit))
-    possible = smoothstep(without_pits, *_CLOUDS.possible)
-    return np.asarray(alike * possible * smoothstep(cloudiness, *_CLOUDS.slope))
+    possible: Plane = cloudy * smoothstep(without_pits, *_CLOUDS.possible)
+    return possible * _match_colours(rgb, is_sky, sky < _CLOUDS.ground) if possible.any() else possible
+
+
+def _match_colours(rgb: Plane, is_sky: NDArray[np.bool_], is_ground: NDArray[np.bool_]) -> Plane:
+    """1 where an image has a colour that is common in its sky and rare on its ground."""
+    levels = _CLOUDS.levels
+    red, green, blue = cv.split(cv.convertScaleAbs(rgb.clip(0, 1), alpha=levels - 1))
+    bins = (red.astype(np.intp) * levels + green) * levels + blue
+    in_sky, on_ground = (np.bincount(bins[mask], minlength=levels**3) for mask in (is_sky, is_ground))
+    lighter = (levels + 1) * levels + 1  # the sunlit top of a cloud may be lighter than any other
+    in_sky[lighter:] = np.maximum(in_sky[lighter:], in_sky[:-lighter])
+    shares = in_sky / (in_sky + on_ground + _CLOUDS.rare * bins.size)
+    alike = smoothstep(shares.astype(np.float32), *_CLOUDS.share).take(bins)
+    return np.asarray(cv.medianBlur(alike, _CLOUDS.median_px))
 
 
 def _find_limbs(sky: Plane, luma: Plane) -> tuple[Plane, Plane]:

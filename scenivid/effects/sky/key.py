@@ -5,17 +5,19 @@ Lengths are fractions of the frame's long side. A `Range` holds the values at wh
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import pairwise
 
 import cv2
 import numpy as np
 
 from scenivid.effects.sky.poles import find_poles
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import gradient_magnitude, masked_mean, square_kernel, wide_blur
+from scenivid.imaging.filters import gradient_magnitude, masked_mean, masked_means, square_kernel, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.imaging.ramps import smoothstep
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.regions import region_mean
 
 CHROMA_WEIGHT = 1.1
@@ -52,6 +54,8 @@ class _Lines:
     """Mean slopes of the source's luma per pixel, from a clear sky to clouds of high contrast."""
     cloud_thresholds: tuple[float, ...] = (0.0, 0.15, 1.0)
     """What each of those slopes adds to the threshold, since a style outlines real clouds too."""
+    negligible: float = 0.01
+    """If they add no more than this anywhere, no wire is at risk."""
     wire: float = 0.14
     """Darkness in the source from which a line stays among any clouds. A cloud's edge is a step there."""
     wire_length: Range = (1 / 16, 1 / 8)
@@ -163,19 +167,25 @@ class SkyKey:
 
 
 def find_key(
-    filmed: Plane, drawn: Plane, lines: Plane, wires: Plane, sky: Plane, side: int, from_rgb: Plane
+    filmed: Plane,
+    drawn: Plane,
+    lines: Plane,
+    wires: Callable[[], Plane],
+    sky: Plane,
+    side: int,
+    from_rgb: Plane,
 ) -> SkyKey | None:
     """Analyse the upper rows of an image whose long side is `side`; None if they show no certain sky.
 
     Args:
         filmed, drawn: the source and the stylized image as RGB, [h, w, 3].
         lines: the relative darkness of the latter's thin structures, [h, w].
-        wires: the same of the source's.
+        wires: returns the same of the source's, which only a sky with clouds needs.
         sky: the segmenter's probability, [h, w].
         from_rgb: as in `Canvas`.
     """
     luma = luma_of(filmed)
-    guide = (1 - _SHAPES.source_share) * drawn + _SHAPES.source_share * filmed
+    guide = cv.addWeighted(drawn, 1 - _SHAPES.source_share, filmed, _SHAPES.source_share, 0)
     shapes = region_mean(sky, guide, side * _SHAPES.reach, _SHAPES.edge)
     shapes *= smoothstep(sky, *_SHAPES.possible) * (1 - find_poles(luma, sky, side))
     certain = smoothstep(shapes, *_SHAPES.certain)
@@ -188,20 +198,20 @@ def find_key(
     if pure.max() < 0.5:
         return None
 
-    colour = masked_mean(drawn, pure * pure, side * _TOLERANCE.colour_reach)
-    distance = _distance(drawn, colour, from_rgb)
+    planes = _to_planes(drawn, from_rgb)
+    colour = tuple(masked_means(planes, pure * pure, side * _TOLERANCE.colour_reach))
+    distance = _distance(planes, colour)
     tolerance = _tolerance(distance, pure, side)
-    without_lines = cv.morphologyEx(drawn, cv2.MORPH_CLOSE, square_kernel(1))
+    without_lines = _to_planes(cv.morphologyEx(drawn, cv2.MORPH_CLOSE, square_kernel(1)), from_rgb)
     border = cv.dilate(certain, square_kernel(side * _TRIMAP.border))
     opaque_from = np.clip(
-        _TOLERANCE.opaque_share
-        * _foreground_distance(_distance(without_lines, colour, from_rgb), free, side),
+        _TOLERANCE.opaque_share * _foreground_distance(_distance(without_lines, colour), free, side),
         tolerance + _TOLERANCE.narrowest,
         tolerance + _TOLERANCE.widest + border,
     )
     unknown = np.maximum(border, _gaps(shapes, certain, side))
     return SkyKey(
-        colour=np.stack(cv.split(cv.transform(colour, from_rgb))),
+        colour=np.stack(colour),
         opaque_from=opaque_from,
         slope=1 / (opaque_from - tolerance),
         least=_interior(free, side),
@@ -210,12 +220,18 @@ def find_key(
     )
 
 
-def _line_threshold(luma: Plane, lines: Plane, wires: Plane, certain: Plane, side: int) -> Plane:
+def _line_threshold(
+    luma: Plane, lines: Plane, wires: Callable[[], Plane], certain: Plane, side: int
+) -> Plane:
     skyline = square_kernel(side * _LINES.skyline)
     open_sky = cv.erode(certain, skyline)
-    clouds = np.interp(_cloud_slope(luma, open_sky, side), _LINES.cloud_slopes, _LINES.cloud_thresholds)
-    clouds *= 1 - _find_wires(wires, side)
-    threshold: Plane = _LINES.faintest + clouds.astype(np.float32) * cv.blur(open_sky, skyline.shape)
+    slope = _cloud_slope(luma, open_sky, side)
+    steps = zip(np.diff(_LINES.cloud_thresholds).tolist(), pairwise(_LINES.cloud_slopes), strict=True)
+    clouds = sum(step * ramp(slope, *between) for step, between in steps)
+    clouds *= cv.blur(open_sky, skyline.shape)
+    if clouds.max() > _LINES.negligible:
+        clouds *= 1 - _find_wires(wires(), side)
+    threshold: Plane = _LINES.faintest + clouds
     threshold += _LINES.brushwork * np.median(np.append(lines[open_sky > 0.5], np.float32(0)))
     return threshold
 
@@ -224,7 +240,9 @@ def _find_wires(darkness: Plane, side: int) -> Plane:
     _, regions, boxes, _ = cv.connectedComponentsWithStats((darkness > _LINES.wire).view(np.uint8))
     extents = np.hypot(boxes[:, cv2.CC_STAT_WIDTH], boxes[:, cv2.CC_STAT_HEIGHT]) / side
     extents[0] = 0  # the background
-    return np.asarray(cv.dilate(smoothstep(extents, *_LINES.wire_length).take(regions), None))
+    return np.asarray(
+        cv.dilate(smoothstep(extents.astype(np.float32), *_LINES.wire_length).take(regions), None)
+    )
 
 
 def _cloud_slope(luma: Plane, open_sky: Plane, side: int) -> Plane:
@@ -249,12 +267,17 @@ def _without_islands(sky: Plane) -> Plane:
     areas = boxes[:, cv2.CC_STAT_AREA]
     large = smoothstep(areas / areas[1:].max(initial=1), *_SHAPES.island_area)
     weights = np.maximum(large, boxes[:, cv2.CC_STAT_TOP] == 0)
-    return np.asarray(sky * weights.take(regions), np.float32)
+    return np.asarray(sky * weights.astype(np.float32).take(regions))
 
 
-def _distance(rgb: Plane, other: Plane, from_rgb: Plane) -> Plane:
-    differences = np.abs(cv.transform(rgb - other, from_rgb))
-    return np.asarray(cv.transform(differences, np.array([[1, CHROMA_WEIGHT, CHROMA_WEIGHT]])))
+def _to_planes(rgb: Plane, from_rgb: Plane) -> tuple[Plane, ...]:
+    return tuple(cv.split(cv.transform(rgb, from_rgb)))
+
+
+def _distance(planes: tuple[Plane, ...], others: tuple[Plane, ...]) -> Plane:
+    """The colour distance between two images as Y, Cb and Cr."""
+    luma, blue, red = map(cv.absdiff, planes, others)
+    return np.asarray(luma + CHROMA_WEIGHT * (blue + red))
 
 
 def _tolerance(distance: Plane, pure: Plane, side: int) -> Plane:

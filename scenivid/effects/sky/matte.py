@@ -14,13 +14,16 @@ import cv2
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
+from scenivid.effects.sky.key import CHROMA_WEIGHT, find_key
 from scenivid.effects.sky.titles import keep_titles
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import square_kernel, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.pointwise import clip, maximum, minimum, pointwise
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import add_resized, resize
+from scenivid.imaging.resampling import resize
+from scenivid.imaging.row_band import RowBand
 from scenivid.imaging.rows import resized_row, resizer
 from scenivid.jit.kernels import clamp, kernel, lerp
 
@@ -79,16 +82,23 @@ class SkyMatte:
             sky: as for `insert`.
             probability: that of sky in the whole frame, [h, w].
         """
-        size = max(1, round(len(probability) * sky.size[0] / result.size[0])), probability.shape[1]
-        old = self.colour[:, : size[0]]
-        new = sky.luma, *sky.chroma
-        planes = [plane[: len(one)] for plane, one in zip((result.luma, *result.chroma), new, strict=True)]
-        left = np.stack([resize(plane, size) for plane in planes])
-        sheer = smoothstep(np.abs(left - old).sum(0), *_SHEER_DISTANCE)
-        sheer *= smoothstep(probability[: size[0]], *_SHEER_PROBABILITY)
+        coarse = self.alphas[1]
+        edge = np.flatnonzero(coarse.min(axis=1) < 1 - _INVISIBLE)
+        if not len(edge):
+            return
+        # The new sky covers the rows above in full.
+        scale = len(probability) / result.chroma.shape[1]
+        top = int(edge[0] * scale)
+        small = np.s_[top : max(top + 1, round(len(coarse) * scale))]
+        band = RowBand(min(round(top / scale), int(edge[0])), len(coarse), len(coarse))
+        new = [band.crop(plane)[None] for plane in (sky.luma, *sky.chroma)]
+        planes = [band.crop(result.luma[: sky.size[0]]), *band.crop(result.chroma[:, : len(coarse)])]
+        old = tuple(self.colour[:, None, small])
+        left = tuple(resize(plane, old[0].shape[1:])[None] for plane in planes)
+        sheer = _sheerness(left, old, probability[None, small])
         # Twigs keep their contrast in luma, but their tint is mostly the old sky's.
         for plane, before, after in zip(planes, (old[0], *left[1:]), new, strict=True):
-            plane += add_resized(after, -sheer * before, sheer)
+            plane[:] = _shift(plane[None], before, after, sheer)[0]
 
     def insert(self, result: Canvas, sky: Canvas) -> None:
         """Blend in a sky that covers the matte's rows."""
@@ -97,6 +107,18 @@ class SkyMatte:
         _insert(result.luma, sky.luma, fine)
         for plane, new in zip(result.chroma, sky.chroma, strict=True):
             _insert(plane, new, coarse)
+
+
+@pointwise
+def _sheerness(drawn: tuple[Field, ...], sky: tuple[Field, ...], probability: Field) -> Field:
+    """1 where the drawing is mostly a mix with the old sky. Both are Y, Cb and Cr."""
+    distance = sum(abs(one - other) for one, other in zip(drawn, sky, strict=True))
+    return smoothstep(probability, *_SHEER_PROBABILITY) * smoothstep(distance, *_SHEER_DISTANCE)
+
+
+@pointwise
+def _shift(plane: Field, before: Field, after: Field, share: Field) -> Field:
+    return plane + share * (after - before)
 
 
 @kernel
@@ -136,18 +158,26 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     analysed = _analysed_rows(probability)
     if not analysed:
         return None
-    levels = to_uint8(result.luma[: math.ceil(analysed * height / small_height)])
+    covered = math.ceil(analysed * height / small_height)
+    # The key is enlarged in whole blocks of rows, so that it lies on the frame exactly.
+    blocks = math.gcd(small_height, height // result.step)
+    band = RowBand(0, math.ceil(analysed * blocks / small_height), blocks)
+    levels = to_uint8(band.crop(result.luma))
     line_radius = max(_LINE_RADIUS_PX, max(result.size) * _LINE_RADIUS)
     without_lines = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square_kernel(line_radius))
-    filmed = to_uint8(scene.source.luma[: len(levels)])
-    without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square_kernel(line_radius / 2))
+    filmed = to_uint8(scene.source.luma[:covered])
     cell = math.ceil(height / small_height)
+
+    def find_wires() -> Plane:
+        without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square_kernel(line_radius / 2))
+        return _darkest_lines(filmed, without_wires, cell, (analysed, small_width))
+
     drawn = result.read(size=(small_height, small_width))
     key = find_key(
         filmed=scene.small[:analysed],
         drawn=drawn[:analysed],
-        lines=_darkest_lines(levels, without_lines, cell, (analysed, small_width)),
-        wires=_darkest_lines(filmed, without_wires, cell, (analysed, small_width)),
+        lines=_darkest_lines(levels[:covered], without_lines[:covered], cell, (analysed, small_width)),
+        wires=find_wires,
         sky=probability[:analysed],
         side=max(probability.shape),
         from_rgb=result.from_rgb,
@@ -160,12 +190,15 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     chroma_rows = reached * height // small_height // result.step
     rows = chroma_rows * result.step
     colour = _extend(key.colour, small_height)
-    # Codecs smear chroma into the sky, which would leave a fringe.
-    tint = cv.erode(_tint(result.chroma, colour[1:], chroma_rows), _CROSS)
-    fields = _extend(_pack(key), small_height)
-    alpha = _alpha(result.luma[:rows], without_lines, tint[None], fields, height)
-    keep_titles(alpha, scene.source)
-    return SkyMatte((alpha, resize(alpha, tint.shape)), colour, drawn)
+    sky_luma, *sky_chroma = band.crop(colour)[:, None]
+    tint = _tint(*band.crop(result.chroma)[:, None], *sky_chroma)[0]
+    tint = cv.erode(tint, _CROSS)  # codecs smear chroma into the sky, which would leave a fringe
+    bounds = [key.opaque_from, key.slope, key.least, key.most, key.line_threshold]
+    fields = _extend(bounds, band.rows(small_height).stop)[:, None]
+    inputs = band.crop(result.luma)[None], without_lines[None].astype(np.float32), tint[None]
+    alpha = np.asarray(_alpha(*inputs, sky_luma, *fields))[0, :rows]
+    keep_titles(alpha, scene.source, filmed[:rows])
+    return SkyMatte((alpha, resize(alpha, (chroma_rows, tint.shape[1]))), colour, drawn)
 
 
 def _analysed_rows(probability: Plane) -> int:
@@ -193,48 +226,28 @@ def _extend(planes: Plane | list[Plane], height: int) -> Plane:
     return extended
 
 
-@kernel
-def _tint(chroma: Plane, sky: Plane, rows: int) -> Plane:
-    """The distance of the chroma from the sky's, in the upper rows."""
-    _, height, width = chroma.shape
-    out = np.empty((rows, width), np.float32)
-    skies = resizer(sky, height, width)
-    for y in range(rows):
-        row = resized_row(skies, y)
-        for x in range(width):
-            blue = chroma[0, y, x] - row[0, x]
-            red = chroma[1, y, x] - row[1, x]
-            out[y, x] = CHROMA_WEIGHT * (abs(blue) + abs(red))
-    return out
+@pointwise
+def _tint(blue: Field, red: Field, sky_blue: Field, sky_red: Field) -> Field:
+    """The distance of the chroma from the sky's."""
+    return CHROMA_WEIGHT * (abs(blue - sky_blue) + abs(red - sky_red))
 
 
-def _pack(key: SkyKey) -> list[Plane]:
-    """The planes that `_alpha` resizes together."""
-    return [key.colour[0], key.opaque_from, key.slope, key.least, key.most, key.line_threshold]
-
-
-@kernel
-def _alpha(luma: Plane, without_lines: Grey, tint: Plane, key: Plane, height: int) -> Plane:
-    """The matte of the upper rows of a frame of this height; `key` is from `_pack`."""
-    rows, width = luma.shape
-    out = np.empty((rows, width), np.float32)
-    tints = resizer(tint, rows, width)
-    keys = resizer(key, height, width)
-    for y in range(rows):
-        row = resized_row(keys, y)  # unpacking it would hide from Numba that its parts are contiguous
-        sky_luma = row[0]
-        opaque_from = row[1]
-        slope = row[2]
-        least = row[3]
-        most = row[4]
-        line_threshold = row[5]
-        chroma_distance = resized_row(tints, y)[0]
-        for x in range(width):
-            level = np.float32(without_lines[y, x])
-            darkness = (level - 255.0 * luma[y, x]) / min(level + _FLARE, 255.0)
-            line = clamp(_LINE_GAIN * (darkness - line_threshold[x]), 0.0, 1.0)
-            # The colour under a line is judged, so that its soft edge darkens the new sky as it did the old.
-            luma_distance = min(abs(level / 255.0 - sky_luma[x]), abs(luma[y, x] - sky_luma[x]))
-            alike = (opaque_from[x] - chroma_distance[x] - luma_distance) * slope[x]
-            out[y, x] = clamp(alike, least[x], 1.0) * most[x] * (1.0 - line)
-    return out
+@pointwise
+def _alpha(
+    luma: Field,
+    without_lines: Field,
+    tint: Field,
+    sky_luma: Field,
+    opaque_from: Field,
+    slope: Field,
+    least: Field,
+    most: Field,
+    line_threshold: Field,
+) -> Field:
+    """The matte. `without_lines` is in 8-bit levels, and the last five are as in `SkyKey`."""
+    darkness = (without_lines - 255 * luma) / minimum(without_lines + _FLARE, 255)
+    line = clip(_LINE_GAIN * (darkness - line_threshold))
+    # The colour under a line is judged, so that its soft edge darkens the new sky as it did the old.
+    luma_distance = minimum(abs(without_lines * (1 / 255) - sky_luma), abs(luma - sky_luma))
+    alike = (opaque_from - tint - luma_distance) * slope
+    return minimum(maximum(alike, least), 1) * most * (1 - line)

@@ -253,13 +253,17 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
         return True
     changed = changed * now.shown
     busy = now.stirred * cv.blur(now.shown, (_SCHEDULE.near_px, _SCHEDULE.near_px))
-    if now.seen is not None and now.age < _SCHEDULE.unchanged_interval:
-        change = cv.blur(rgb - now.seen, (_SCHEDULE.thin_px, _SCHEDULE.thin_px))
-        recoloured = _magnitude(change) > _SCHEDULE.recoloured
-        changed *= recoloured
-        busy *= recoloured
-    is_busy = now.age >= _SCHEDULE.busy_interval and busy.mean() > _SCHEDULE.busy_area
-    return bool(is_busy or changed.mean() > _SCHEDULE.changed_area)
+
+    def is_disturbed(confirmed: NDArray[np.bool_] | bool) -> bool:
+        is_busy = now.age >= _SCHEDULE.busy_interval and np.mean(busy * confirmed) > _SCHEDULE.busy_area
+        return bool(is_busy or np.mean(changed * confirmed) > _SCHEDULE.changed_area)
+
+    if not is_disturbed(True):
+        return False
+    if now.seen is None or now.age >= _SCHEDULE.unchanged_interval:
+        return True
+    change = cv.blur(rgb - now.seen, (_SCHEDULE.thin_px, _SCHEDULE.thin_px))
+    return is_disturbed(_magnitude(change) > _SCHEDULE.recoloured)
 
 
 def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
@@ -357,7 +361,7 @@ def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
     is_new = np.arange(count) > 0
     is_new[regions[shown > _SMOOTHING.shown_from]] = False
     is_new[regions[0]] = False
-    return np.asarray(is_new.take(regions))
+    return np.asarray(is_new.take(regions)) if is_new.any() else np.zeros(latest.shape, bool)
 
 
 def _segment_within_bars(scene: Scene, segment: Segmenter) -> SkyDetection:

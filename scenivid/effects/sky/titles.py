@@ -86,46 +86,49 @@ _ROW_STEP = 4
 """The rows that suffice for a cell's share of sky."""
 
 
-def keep_titles(alpha: Plane, source: Canvas) -> None:
-    """Make titles opaque in `alpha`, the matte of the upper rows of `source`."""
+def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
+    """Make titles opaque in `alpha`, the matte of the upper rows of `source`, whose luma is `levels`."""
     side = max(source.size)
-    rows, columns = alpha.shape
+    step = source.step
     radius = max(side * _CUTTING.edge_radius, 1)
-    levels = to_uint8(source.luma[:rows])
-    wider = square_kernel(2 * radius / source.step)  # codecs blur chroma
-    blue, red = (_edges(to_uint8(plane[: rows // source.step], offset=128), wider) for plane in source.chroma)
-    colour_edges = cv.resize(cv.add(blue, red), (columns, rows))
-    sky = alpha > _SEARCH.erased_from
-    erased = _erased_edges(levels, colour_edges, sky.view(np.uint8), square_kernel(radius))
-    for box in _search_boxes(erased, sky.view(np.uint8), side):
+    wider = square_kernel(2 * radius / step)  # codecs blur chroma
+    blue, red = (_edges(to_uint8(plane[: len(alpha) // step], offset=128), wider) for plane in source.chroma)
+    colour_edges = cv.add(blue, red)
+    sky = (resize(alpha, colour_edges.shape) > _SEARCH.erased_from).view(np.uint8)
+    erased = _erased_edges(levels, colour_edges, sky, radius)
+    for box in _search_boxes(erased, sky, side, step):
         left, top, right, bottom = source.aligned(box)
         part = np.s_[top:bottom, left:right]
-        step = source.step
-        chroma = source.chroma[:, top // step : bottom // step, left // step : right // step]
+        rows, columns = np.s_[top // step : bottom // step, left // step : right // step]
         luma = source.luma[part].copy()
-        planes = [luma, *(resize(plane, luma.shape) for plane in chroma)]
-        edges = cv.add(_edges(levels[part], square_kernel(radius)), colour_edges[part])
+        planes = [luma, *(resize(plane, luma.shape) for plane in source.chroma[:, rows, columns])]
+        in_colour = resize(colour_edges[rows, columns], luma.shape)
+        edges = cv.add(_edges(levels[part], square_kernel(radius)), in_colour)
         alpha[part] *= 1 - _opacity(planes, edges, alpha[part], side)
 
 
-def _erased_edges(levels: Grey, colour_edges: Grey, sky: Grey, reach: Grey) -> Grey:
-    hard = cv.absdiff(levels, cv.blur(levels, reach.shape)) > _SEARCH.hard
-    hard |= colour_edges > _SEARCH.hard_colour
+def _erased_edges(levels: Grey, colour_edges: Grey, sky: Grey, radius: float) -> Grey:
+    """The share of erased, hard edges, 0..255. All planes but `levels` have the chroma's size."""
+    step = len(levels) // len(sky)
+    mean = cv.blur(levels, square_kernel(radius).shape)
+    in_luma = resize(cv.compare(cv.absdiff(levels, mean), _SEARCH.hard, cv2.CMP_GT), sky.shape)
+    hard = np.maximum(in_luma, cv.compare(colour_edges, _SEARCH.hard_colour, cv2.CMP_GT))
     # Edges at the matte's border are no loss, except white ones: letters in an outline that the matte keeps.
-    white = levels > round(lerp(cv.mean(levels[_SAMPLES], sky[_SAMPLES])[0], 255, _SEARCH.white))
-    lost = cv.erode(sky, reach, iterations=2)
+    coarse = cv.resize(levels, sky.shape[::-1], interpolation=cv2.INTER_AREA)
+    white = coarse > round(lerp(cv.mean(coarse[_SAMPLES], sky[_SAMPLES])[0], 255, _SEARCH.white))
+    lost = cv.erode(sky, square_kernel(2 * round(radius) / step))
     lost |= white.view(np.uint8) & sky
-    return np.asarray(hard.view(np.uint8) & lost)
+    return np.asarray(hard * lost)
 
 
-def _search_boxes(erased: Grey, sky: Grey, side: int) -> list[Box]:
-    rows, columns = sky.shape
+def _search_boxes(erased: Grey, sky: Grey, side: int, step: int) -> list[Box]:
+    rows, columns = step * len(sky), step * sky.shape[1]
     cell = max(_SEARCH.least_cell_px, side // _SEARCH.cells)
     grid = math.ceil(rows / cell), math.ceil(columns / cell)
-    suspects = _cell_means(erased, grid) > _SEARCH.erased_share
+    suspects = _cell_means(erased, grid) > 255 * _SEARCH.erased_share
     if not suspects.any():
         return []
-    is_open = _cell_means(sky[::_ROW_STEP], suspects.shape) > _SEARCH.open_share
+    is_open = _cell_means(sky[:: _ROW_STEP // step], suspects.shape) > _SEARCH.open_share
     open_below = is_open.sum(axis=0) > is_open.cumsum(axis=0)
     searched = cv.dilate((suspects & open_below).view(np.uint8), square_kernel(_SEARCH.margin_cells))
     _, _, boxes, _ = cv.connectedComponentsWithStats(searched)
@@ -138,7 +141,7 @@ def _search_boxes(erased: Grey, sky: Grey, side: int) -> list[Box]:
 def _cell_means(mask: Grey, grid: tuple[int, ...]) -> Plane:
     """Reduce a mask to rows and columns of cells. One call of `cv2.resize` takes several times as long."""
     borders = np.arange(1, grid[0]) * len(mask) // grid[0]
-    bands = [band.sum(axis=0, dtype=np.uint16) / np.float32(len(band)) for band in np.split(mask, borders)]
+    bands = [band.sum(axis=0, dtype=np.uint32) / np.float32(len(band)) for band in np.split(mask, borders)]
     return np.asarray(cv.resize(np.array(bands), grid[::-1], interpolation=cv2.INTER_AREA))
 
 
