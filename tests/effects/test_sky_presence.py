@@ -45,3 +45,15 @@ def test_an_accepted_sky_stays_as_long_as_its_footage_does(chance, light, stays)
         presence = observe(presence, later, lambda _: SkyDetection(chance * found.sky, False), 1 / 8)
     assert presence.opacity == stays
     assert not stays or presence.shown[:90].min() > 0.95
+
+
+def test_a_held_sky_does_not_creep_into_something_of_its_colour():
+    rgb = landscape(*SIZE)
+    found = by_colour(rgb)
+    found.sky[15:, 40:56] = 0
+    rgb[60:, 160:224] = rgb[0, 0]
+    scene = Scene(canvas(rgb), canvas(rgb))
+    presence = observe(None, scene, lambda _: found, 0.0)
+    for _ in range(80):
+        presence = observe(presence, scene, lambda _: SkyDetection(0.5 * found.sky, False), 1 / 24)
+    assert presence.opacity == 1 and presence.shown[66:, 166:218].max() < 0.1

@@ -99,6 +99,8 @@ class _Holding:
     """Share of the carried sky that a result must be certain of to replace it."""
     possible: Range = (0.1, 0.3)
     """Probabilities below which a sure result removes carried sky, in full and in part."""
+    likely: Range = (0.4, 0.7)
+    """Probabilities of an unsure result onto which a held sky may spread. It would creep into pale hair."""
     growth_px: int = 6
     """How far an unsure result may extend the sky."""
     colour_reach: float = 1 / 20
@@ -277,6 +279,7 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
         if sure:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
+            held = np.minimum(held, np.maximum(now.estimate, smoothstep(sky, *_HOLDING.likely)))
             sky = np.maximum(sky * cv.dilate(now.estimate, square_kernel(_HOLDING.growth_px)), held)
             sure = now.accepted and (is_found_again or _is_same_sky(now, found.sky, rgb))
     unseen = np.zeros_like(sky) if now.unseen is None else now.unseen
