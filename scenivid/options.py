@@ -244,7 +244,8 @@ class SettingsFields:
     sky_seed: int = option(0, "Style", "integer", 0, 2**31, used_in=STYLE_FILES | LIVE,
         help="0 paints the source's weather; every other number gives another composition of clouds.")
     sky_drift: float = option(1.0, "Style", "number", 0, 20, used_in=STYLE_FILES | LIVE,
-        help="Speed of the painted clouds; 0 stops them, and the twinkling of stars.")
+        help="Speed of the painted clouds, which otherwise follow the filmed ones;"
+             " 0 stops them, and the twinkling of stars.")
     sky_detect: str = option("careful", "Style", choices=("careful", "eager"), used_in=STYLE_FILES | LIVE,
         help="eager also replaces a sky that the model is unsure of.")
     line_width: float = option(1.0, "Style", "number", 0.25, 3,

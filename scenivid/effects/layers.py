@@ -17,6 +17,7 @@ from scenivid.notes import Note
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 if TYPE_CHECKING:
+    from scenivid.effects.sky.fades import LaterFrames
     from scenivid.effects.sky.layer import Sky, SkyState
     from scenivid.effects.sky.presence import Segmenter
     from scenivid.perception.people import PeopleModels
@@ -34,6 +35,8 @@ class LayerContext:
     """As `first` in `Sky`."""
     face_models_note: str | None = None
     """As in `Faces`."""
+    later_frames: LaterFrames | None = None
+    """As `later` in `Sky`."""
 
 
 def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list[Layer]:
@@ -48,19 +51,24 @@ def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list
 
 
 def create_sky(
-    sky: str | Path, seed: int, drift: float, is_eager: bool, first: SkyState | None = None
+    sky: str | Path,
+    seed: int,
+    drift: float | None,
+    is_eager: bool,
+    first: SkyState | None = None,
+    later: LaterFrames | None = None,
 ) -> Sky:
     """Create a `Sky` with the built-in segmenter."""
     from scenivid.effects.sky.layer import Sky
 
-    return Sky(sky, sky_segmenter(), seed, drift, is_eager, first)
+    return Sky(sky, sky_segmenter(), seed, drift, is_eager, first, later)
 
 
-def sky_layer(effects: Effects) -> Sky | None:
+def sky_layer(effects: Effects, later: LaterFrames | None) -> Sky | None:
     """The sky layer alone, if the run has one."""
     if effects.sky is None:
         return None
-    return create_sky(effects.sky, effects.sky_seed, effects.sky_drift, effects.sky_eager)
+    return create_sky(effects.sky, effects.sky_seed, effects.sky_drift, effects.sky_eager, later=later)
 
 
 def face_models(

@@ -48,7 +48,7 @@ EFFECTS = (
     Effect(
         "sky",
         "layers:create_sky",
-        arguments=("sky_seed", "sky_drift", "sky_eager", "first_sky"),
+        arguments=("sky_seed", "sky_drift", "sky_eager", "first_sky", "later_frames"),
         follows_motion=True,
     ),
     Effect("faces", "people.layer:Faces", arguments=("line_width", "face_models_note"), follows_motion=True),
@@ -87,8 +87,8 @@ class Effects:
     """The part of the style's colour grade that its model doesn't apply: sRGB to sRGB, float32 [3, h, w]."""
     sky_seed: int = 0
     """0 composes the sky from the source's weather, and any other number at random."""
-    sky_drift: float = 1.0
-    """The speed of the clouds, relative to the usual one."""
+    sky_drift: float | None = None
+    """The speed of the clouds, relative to the usual one; None follows the filmed clouds."""
     sky_eager: bool = False
     """Whether a doubtful sky is replaced too."""
     line_width: float = 1.0

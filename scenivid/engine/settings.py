@@ -193,6 +193,8 @@ class StylizeSettings(SettingsFields):
         effects = collect_effects(
             self, self.look.textures, None if grade is None else grade.combine_with(None)
         )
+        if "sky_drift" in self.look.inherited.keys() - self.look.options.keys():
+            effects = replace(effects, sky_drift=None)
         return replace(effects, optional=self.look.optional.intersection(self.look.inherited))
 
     @property
@@ -210,8 +212,9 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
         ConfigError: a value is invalid.
     """
+    given: object = settings
     settings = settings or None  # callers also pass {} for the defaults
-    if not isinstance(settings, StylizeSettings | None):
+    if given and not isinstance(given, StylizeSettings):
         advice = 'name a style as style="anime"'
         raise ArgumentTypeError(f"settings must be StylizeSettings, got {describe_value(settings)}; {advice}")
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]

@@ -8,6 +8,7 @@ from typing import Any
 from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
 from scenivid.engine.build import Request, plan_on_host
+from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas
@@ -34,7 +35,7 @@ class ShotAnalyser:
         self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
-        self._sky = sky_layer(request.settings.effects)
+        self._sky = sky_layer(request.settings.effects, read_later_frames(request))
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
         self._skips_effects = plan.schedule.kind != "interpolation"
         self._pixel_aspect = request.pixel_aspect

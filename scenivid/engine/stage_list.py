@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.loading import Models
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
@@ -189,6 +190,7 @@ def composite_stage(
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
         face_models_note=face_models_note,
+        later_frames=read_later_frames(request),
     )
 
 

@@ -68,7 +68,7 @@ class _Analysis:
         self._began_s = last.began_s if last else start
         self._reader = open_at(source, start or None)
         request, self._clips = _read_as_run(self._reader, request, source.still)
-        self._analyser = ShotAnalyser(request)
+        self._analyser = ShotAnalyser(replace(request, origin=self._reader))
         if last is not None:
             self._analyser.restore(last.analyser)
             next(self._clips)

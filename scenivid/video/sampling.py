@@ -51,7 +51,7 @@ def read_frames(
     settings = replace(settings, on_error="skip", strict=False, keep_profiles=False)
     colour = ColourConversion(source.info, lut=lut)
     seeks = bool(source.info.names or (source.timeline and source.timeline.seeks))
-    distance = 0 if source.info.names else SEEK_DISTANCE
+    distance = 1 if source.info.names else SEEK_DISTANCE
     for run in _split_runs(indices, distance if seeks else inf):
         window = range(run[0] if seeks else 0, run[-1] + 1)
         with suppress(InputError), _open(source, window, settings) as reader:

@@ -88,6 +88,8 @@ class ImageSky:
         like: Canvas,
         drift_s: float = 0.0,
         mood: Mood | None = None,
+        blown_s: float | None = None,
+        moon: float = 1.0,
     ) -> Canvas:
         """The image in the view's rows, in the format of `like`. It neither drifts nor changes colour."""
         aspect = self._image.shape[1] / self._image.shape[0]

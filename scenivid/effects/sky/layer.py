@@ -10,13 +10,15 @@ import numpy as np
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import read_highlights, read_midtone, read_sky
+from scenivid.effects.sky.discs import DiscTrack, draw_disc, erase_disc, find_disc, follow_disc
+from scenivid.effects.sky.fades import Fade, LaterFrames, follow_fade
 from scenivid.effects.sky.ground import relight, skylight
 from scenivid.effects.sky.image import ImageSky
-from scenivid.effects.sky.layout import SkyLayout, compose, restrain
-from scenivid.effects.sky.lights import add_lights
+from scenivid.effects.sky.layout import SkyLayout, compose, place_sun, restrain
+from scenivid.effects.sky.lights import add_lights, find_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.mood import Mood, read_mood
-from scenivid.effects.sky.painted import PaintedSky
+from scenivid.effects.sky.painted import SPEEDS, PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
@@ -57,6 +59,8 @@ _FADES_BELOW = {
 """The brightness of the source's highlights below which the sky follows a fade to black."""
 _FADES_BELOW_SHARE = 0.6
 """The same as a share of the shot's recent highlights, if that is more."""
+_DISC_INTERVAL = 6
+"""Frames between two searches for the sun or the moon."""
 _TRACKING_BLUR_PX = 0.8
 """Aliased detail would bias the tracker."""
 _TRACKING_MARGIN_PX = 8
@@ -82,6 +86,7 @@ class OutgoingSky:
 
     layout: SkyLayout
     pose: CameraPose
+    blown_s: float
     weight: float = 1.0
 
 
@@ -111,6 +116,13 @@ class SkyState:
     """Whether a painted sky fits the shot. If not, `auto` keeps the filmed one."""
     painted: float = 1.0
     """Follows `fits` in a crossfade, 0..1."""
+    fade: Fade | None = None
+    disc: DiscTrack | None = None
+    """The filmed sun or moon."""
+    moon: float = 1.0
+    """The opacity of the painted moon, which gives way to anything that may be a filmed one."""
+    blown_s: float = 0.0
+    """How far the filmed clouds have moved to the right, in seconds of the usual drift."""
 
 
 class Sky:
@@ -121,15 +133,17 @@ class Sky:
         sky: str | Path,
         segmenter: Segmenter,
         variation: int = 0,
-        drift: float = 1.0,
+        drift: float | None = None,
         is_eager: bool = False,
         first: SkyState | None = None,
+        later: LaterFrames | None = None,
     ) -> None:
         """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
 
         Args:
             variation, drift, is_eager: the fields `sky_seed`, `sky_drift` and `sky_eager` of `Effects`.
             first: in a preview, the state that a whole run has after the first frame.
+            later: reads ahead in the source, unless that is a pipe.
 
         Raises:
             InputError: the image can't be used.
@@ -141,26 +155,36 @@ class Sky:
         self._segmenter = eager(segmenter) if is_eager else segmenter
         self._is_eager = is_eager
         self._shot: SkyState | None = None
-        self._presence: Presence | None = None  # of the frame at `_time_s`, which may be ahead of `_shot`
+        self._presence: Presence | None = None  # it may be ahead of `_shot`, and `_fade` ahead of both
         self._time_s = 0.0
         self._variation = variation
         self._drift = drift
         self._first = first
+        self._later = later
+        self._fade: Fade | None = None
 
     def follow(self, scene: Scene) -> tuple[SkyState, float]:
         """Advance to a frame without drawing; return the state, and the brightness of its highlights."""
-        highlights = read_highlights(scene.small)
         given = _adopt(self._first, scene) if self._first and scene.number == 0 else None
-        if scene.motion is not None and self._presence and self._presence.opacity:
-            _ = scene.motion.camera  # fitted here, where it holds up no other frame
-        with scene.turn.in_order("sky presence"):
+        _ = scene.small  # computed here, where it holds up no other frame
+        with scene.turn.in_order("sky fade"):
             elapsed_s = 0.0 if scene.cut else clamp(float(scene.time_s) - self._time_s, *_ELAPSED_S)
+            earlier = None if scene.cut else self._fade
+            fade = (given and given.fade) or follow_fade(earlier, scene, elapsed_s, self._later)
+            self._fade = fade
+            self._time_s = float(scene.time_s)
+        scene = fade.undo(scene)
+        highlights = read_highlights(scene.small)
+        if scene.motion is not None and self._presence and self._presence.opacity:
+            _ = scene.motion.camera  # for the same reason
+        with scene.turn.in_order("sky presence"):
             before = None if scene.cut else self._presence
             presence = given.presence if given else observe(before, scene, self._segmenter, elapsed_s)
-            self._presence = presence
-            self._time_s = float(scene.time_s)
+            self._presence = presence = replace(presence, opacity=0.0) if fade.is_unsettled else presence
         with scene.turn.in_order("sky tracking"):
-            shot = self._shot = given or self._advance(scene, presence, elapsed_s, highlights)
+            shot = self._shot = given or replace(
+                self._advance(scene, presence, elapsed_s, highlights), fade=fade
+            )
         return shot, highlights
 
     def __call__(self, scene: Scene) -> None:
@@ -192,6 +216,7 @@ class Sky:
     def restore(self, state: SkyState | None) -> None:
         self._shot = state
         self._presence = state.presence if state else None
+        self._fade = state.fade if state else None
         self._time_s = state.time_s if state else 0.0
 
     def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
@@ -206,7 +231,9 @@ class Sky:
         midtone = lerp(shot.midtone, midtone, rate)
         shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
         if presence.opacity == 0:
-            return replace(shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour), outgoing=None)
+            return replace(
+                shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour), outgoing=None, disc=None
+            )
 
         grey, valid = _tracked_image(scene)
         seen = shot.hour
@@ -222,10 +249,11 @@ class Sky:
         tracking, weights = shot.tracking, shot.hours
         is_outdated = handover.settled_s is not None and shot.layout.start_s < handover.settled_s
         if is_outdated and presence.accepted and shot.outgoing is None:
-            shot = replace(shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose))
+            shot = replace(shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose, shot.blown_s))
             shot = self._compose(scene, shot, presence.estimate, grey, valid)
         else:
             shot = replace(shot, tracking=track(tracking, grey, presence.shown, valid, scene.motion))
+            shot = _follow_filmed_sky(shot, scene, tracking.pose, elapsed_s)
         shot = _fade_outgoing(shot, elapsed_s)
         if handover.content:
             hours = lerp(weights, _only(seen), np.float32(handover.content_share(elapsed_s)))
@@ -235,15 +263,26 @@ class Sky:
     def _compose(self, scene: Scene, shot: SkyState, sky: Plane, grey: Grey, valid: Grey) -> SkyState:
         """Lay out new clouds for the probability of `sky`, and fix them to this frame."""
         inside = sky * _inside(scene, scene.small.shape)
-        layout = compose(scene.small, inside, scene.time_s, shot.hour, self._variation)
+        disc = find_disc(scene.small, inside)
+        rgb = scene.small if disc is None else erase_disc(scene.small, disc)
+        layout = compose(rgb, inside, scene.time_s, shot.hour, self._variation)
+        if disc is not None:
+            layout = place_sun(layout, float(disc.centre[0, 0]))
         if self._hour == "auto":
             layout = restrain(layout, shot.hour)
-        return replace(shot, layout=layout, tracking=start_tracking(grey, layout.horizon, valid))
+        return replace(
+            shot,
+            layout=layout,
+            tracking=start_tracking(grey, layout.horizon, valid),
+            disc=None if disc is None else DiscTrack(disc, disc),
+            moon=float(disc is None and find_lights(scene, sky, shot.midtone) is None),
+            blown_s=0.0,
+        )
 
     def _replace(
         self, scene: Scene, shot: SkyState, palette: SkyPalette, relit: float, brightness: float
     ) -> None:
-        assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
+        assert shot.layout and shot.tracking and shot.fade and shot.hours is not None
         result = scene.result
         matte = sky_matte(scene, shot.presence.shown)
         is_auto = self._hour == "auto"  # the sky then takes the ground's light, and casts none
@@ -258,18 +297,26 @@ class Sky:
         mirror = None if water is None else find_mirror(scene.small, shot.presence.shown, water, height)
         # Water also mirrors the sky behind the land, below the matte's last row.
         painted_rows = max(rows, mirror.sky_band.rows(height).stop) if mirror else rows
+        lit, dimmed = shot.fade.compare(scene.small, matte.drawn, shot.presence.shown)
+        brightness *= dimmed
         mood = shot.mood
         if mood is not None:
-            mood = mood.grade(scene.small, matte.drawn, shot.presence.shown)
+            mood = mood.grade(lit, matte.drawn / np.float32(dimmed), shot.presence.shown)
 
-        def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
+        def render(
+            backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose, blown_s: float
+        ) -> Canvas:
             view = SkyView.of(pose, result.size, painted_rows, scene.pixel_aspect)
-            drift_s = self._drift * (shot.time_s - layout.start_s)
-            return backdrop.render(layout, hours, view, result, drift_s, mood)
+            drift_s = shot.time_s - layout.start_s
+            if self._drift is None:
+                return backdrop.render(layout, hours, view, result, drift_s, mood, blown_s, shot.moon)
+            return backdrop.render(layout, hours, view, result, self._drift * drift_s, mood, None, shot.moon)
 
-        sky = render(self._backdrop, shot.layout, shot.tracking.pose)
+        sky = render(self._backdrop, shot.layout, shot.tracking.pose, shot.blown_s)
         if old := shot.outgoing:
-            sky.mix(render(self._outgoing_backdrop, old.layout, old.pose), old.weight)
+            sky.mix(render(self._outgoing_backdrop, old.layout, old.pose, old.blown_s), old.weight)
+        if shot.disc and isinstance(self._backdrop, PaintedSky):
+            draw_disc(sky, matte, shot.disc, scene, shot.fade.gain)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
@@ -283,7 +330,21 @@ class Sky:
         if mirror:
             mirror.reflect(result, sky)
         matte.insert(result, upper)
-        add_lights(scene, shot.presence.shown, shot.midtone)
+        if lights := find_lights(scene, shot.presence.shown, shot.midtone):
+            add_lights(scene, lights)
+
+
+def _follow_filmed_sky(shot: SkyState, scene: Scene, previous: CameraPose, elapsed_s: float) -> SkyState:
+    """Follow the clouds' motion, and the sun or the moon. A sky without clouds gets the usual wind."""
+    assert shot.tracking is not None and shot.layout is not None
+    sky = shot.presence.shown
+    filmed_s = shot.tracking.wind / SPEEDS["low"]
+    blown_s = shot.blown_s + lerp(shot.layout.wind * elapsed_s, filmed_s, shot.tracking.cloudiness)
+    is_due = shot.tracking.age % _DISC_INTERVAL == 0
+    found = find_disc(scene.small, sky * _inside(scene, sky.shape)) if is_due else None
+    disc = follow_disc(shot.disc, found, (previous, shot.tracking.pose), elapsed_s)
+    moon = min(shot.moon, 1 - disc.opacity) if disc else shot.moon
+    return replace(shot, blown_s=float(blown_s), disc=disc, moon=moon)
 
 
 def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:
@@ -301,7 +362,7 @@ def _follow_fit(shot: SkyState, seen: Mood, handover: Handover, elapsed_s: float
         fits = seen.misfit < 1
     else:
         fits = shot.mood.misfit < (_MISFIT_MARGIN if shot.fits else 1 / _MISFIT_MARGIN)
-        fits |= bool(handover.light) and seen.misfit < 1  # a fade-in begins in gloom
+        fits |= bool(handover.light) and seen.misfit < 1  # the light may have ended the gloom
     step = max(elapsed_s / _HOUR_S, handover.content_share(elapsed_s))
     return replace(shot, fits=fits, painted=float(shot.painted + clamp(fits - shot.painted, -step, step)))
 

@@ -182,6 +182,11 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
     )
 
 
+def place_sun(layout: SkyLayout, x: float) -> SkyLayout:
+    """The layout with its light coming from this x, where the footage has a sun or a moon."""
+    return replace(layout, sun=x / (_COMPOSITION.sun_reach * layout.width) or layout.sun)
+
+
 def restrain(layout: SkyLayout, hour: str) -> SkyLayout:
     """The layout for `auto`: it invents no sunbeams, and a fine day gets cumulus."""
     return replace(layout, rays=None, kind="summer" if hour == "day" else layout.kind)

@@ -53,8 +53,18 @@ _LIGHTS = _Lights()
 _HALO = _Halo()
 
 
-def add_lights(scene: Scene, sky: Plane, midtone: float) -> None:
-    """Add the lights in the source's sky to the result.
+@dataclass(frozen=True, eq=False)
+class Lights:
+    """The lights in a frame's sky, at the size of `Scene.small`."""
+
+    weight: Plane
+    """1 where the source is kept."""
+    sky_luma: Plane
+    """That of the sky behind them."""
+
+
+def find_lights(scene: Scene, sky: Plane, midtone: float) -> Lights | None:
+    """Find the lights in the source's sky; None if it has none.
 
     Args:
         sky: the probability of sky, at the size of `Scene.small`.
@@ -64,22 +74,23 @@ def add_lights(scene: Scene, sky: Plane, midtone: float) -> None:
     red = float(np.average(scene.small[SAMPLES][..., 0], weights=sky[SAMPLES] + 1e-6))
     amount = smoothstep(midtone, *_LIGHTS.dark_ground) * smoothstep(red, *_LIGHTS.dark_sky)
     if not amount:
-        return
+        return None
     behind = masked_mean(scene.small, smoothstep(sky, *_LIGHTS.sure) + 1e-6, side * _LIGHTS.sky_reach)
     contrast = np.maximum(luma_of(scene.small - behind), value_of(scene.small) - value_of(behind))
     possible = smoothstep(sky, *_LIGHTS.possible)
     lights = smoothstep(contrast, *_LIGHTS.contrast) * possible
     lights *= smoothstep(cv.erode(sky, square_kernel(side * _LIGHTS.nearby)), *_LIGHTS.possible_nearby)
-    if lights.any():
-        halo = wide_blur(cv.dilate(lights, square_kernel(side * _HALO.radius)), side * _HALO.feather)
-        _screen(scene, amount * possible * halo, luma_of(behind))
+    if not lights.any():
+        return None
+    halo = wide_blur(cv.dilate(lights, square_kernel(side * _HALO.radius)), side * _HALO.feather)
+    return Lights(amount * possible * halo, luma_of(behind))
 
 
-def _screen(scene: Scene, weight: Plane, sky_luma: Plane) -> None:
+def add_lights(scene: Scene, lights: Lights) -> None:
     """Add what the source has beyond its sky's luma, in the screen blend mode."""
-    dark = resize(sky_luma, scene.source.size)
+    dark = resize(lights.sky_luma, scene.source.size)
     excess = np.clip((scene.source.luma - dark) / (_HALO.white - dark), 0, 1)
-    glow = resize(weight, scene.source.size) * excess
+    glow = resize(lights.weight, scene.source.size) * excess
     scene.result.luma[:] += (1 - scene.result.luma) * glow
     colour_share = np.minimum(_HALO.colour_gain * glow, 1)
     for plane, filmed in zip(scene.result.chroma, scene.source.chroma, strict=True):

@@ -29,7 +29,7 @@ _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
 _MOST_TEXELS = 2_000_000
 """Size at which a cloud is painted at most, and then enlarged. Painting takes 60 bytes for each texel."""
-_SPEEDS = {"high": 0.0012, "low": 0.0035}
+SPEEDS = {"high": 0.0012, "low": 0.0035}
 """How far each layer drifts in a second, in canvas units. Low clouds cross the frame in five minutes."""
 
 
@@ -79,6 +79,8 @@ class PaintedSky:
         like: Canvas,
         drift_s: float = 0.0,
         mood: Mood | None = None,
+        blown_s: float | None = None,
+        moon: float = 1.0,
     ) -> Canvas:
         """The sky in the view's rows, in the format of `like`.
 
@@ -86,7 +88,10 @@ class PaintedSky:
             hours: as for `palette_at`.
             drift_s: for how long the clouds have drifted at their usual speed.
             mood: the filmed sky, if its colours are followed.
+            blown_s: replaces `drift_s` for the clouds, though not for the stars. It is negative to the left.
+            moon: the opacity of the painted moon.
         """
+        blown_s = layout.wind * drift_s if blown_s is None else blown_s
         palette = palette_at(hours).tinted(*layout.tint)
         if mood is not None:
             remaining = np.linspace(1, 1e-3, len(palette.air), dtype=np.float32)
@@ -97,16 +102,18 @@ class PaintedSky:
         air = cv.split(cv.transform(_air(layout, palette, view), like.from_rgb))
         planes = np.stack([view.spread(plane, step) for plane in air])
         far = Canvas(planes[0], planes[1:], like.matrix)
-        high = _drift(view, "high", layout.wind * drift_s)
+        high = _drift(view, "high", blown_s)
         self._plate(layout, "high", high, step).draw_clouds(far, high, ramp)
 
         chroma = far.chroma if step == like.step else np.stack([resize(one, view.size) for one in far.chroma])
         sky = Canvas(resize(far.luma, view.size), chroma, like.matrix)
         if palette.stars > 0:
-            stars, moon = self._plate(layout, "stars", view).sample(view)
+            stars, crescent = self._plate(layout, "stars", view).sample(view)
             stars *= view.spread(twinkle(view, drift_s) * palette.stars)
-            sky.luma[:] += (1 - sky.luma) * np.minimum(stars + moon * hours[HOURS.index("night")], 1)
-        low = _drift(view, "low", layout.wind * drift_s)
+            sky.luma[:] += (1 - sky.luma) * np.minimum(
+                stars + crescent * (moon * hours[HOURS.index("night")]), 1
+            )
+        low = _drift(view, "low", blown_s)
         self._plate(layout, "low", low).draw_clouds(sky, low, ramp)
         return sky
 
@@ -153,7 +160,7 @@ class PaintedSky:
 
 
 def _drift(view: SkyView, layer: str, seconds: float) -> SkyView:
-    return replace(view, across=view.across - np.float32(_SPEEDS[layer] * seconds))
+    return replace(view, across=view.across - np.float32(SPEEDS[layer] * seconds))
 
 
 def _with_margin(window: Window, density: float) -> Window:

@@ -155,6 +155,10 @@ class Tracking:
     """Weight of the present estimate of `CameraPose.wide`; negative once it is final."""
     age: int = 0
     """Frames since the shot began."""
+    wind: float = 0.0
+    """How far the filmed clouds have moved to the right in this frame, in canvas units."""
+    cloudiness: float = 0.0
+    """1 if the sky has enough corners to measure that, and 0 if it has none."""
 
 
 def start_tracking(grey: Grey, horizon: float, valid: Grey) -> Tracking:
@@ -171,6 +175,7 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
     """
     moved, found = _track_corners(before, grey, valid, motion)
     now = replace(before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1)
+    now = replace(now, wind=0.0, cloudiness=0.0)
     if found.sum() < _CORNERS.fewest:
         velocity = _FIT.coasting * before.velocity
         return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
@@ -179,6 +184,9 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
     if motion is not None:
         weights *= _skyline_weights(before.corners[found] - now.corners, sky, motion, grey.shape)
     now = _fit_pose(now, was, are, weights)
+    if (in_clouds := _share_of_sky(now, sky, _VOTES.within_reach) > _VOTES.within_share[0]).any():
+        drifts = (are - now.pose.project(before.pose.rays(was)))[0, in_clouds] * np.exp(-now.pose.zoom)
+        now = replace(now, wind=float(np.median(drifts)), cloudiness=min(len(drifts) / _CORNERS.fewest, 1))
     is_due = now.age % _CORNERS.refill_interval == 0 or found.mean() < _CORNERS.refill_below
     return _refill(now, valid) if is_due else now
 
@@ -215,18 +223,19 @@ def _distance_weights(now: Tracking, sky: Plane) -> Points:
     """How likely each corner is to be far away: it lies in the sky, or next to it and near the horizon."""
     size = now.grey.shape
     pose = now.pose
-
-    def sky_within(reach: float) -> Plane:
-        return _sample(wide_blur(sky, max(sky.shape) * reach), now.corners, size)
-
-    beside = smoothstep(sky_within(_VOTES.beside_reach), *_VOTES.beside_share)
-    within = smoothstep(sky_within(_VOTES.within_reach), *_VOTES.within_share)
+    beside = smoothstep(_share_of_sky(now, sky, _VOTES.beside_reach), *_VOTES.beside_share)
+    within = smoothstep(_share_of_sky(now, sky, _VOTES.within_reach), *_VOTES.within_share)
     points = image_points(now.corners.T.astype(float), size)
     (_, below_horizon), _ = pose.on_canvas(points)
     low = 1 / (1 + (below_horizon / _VOTES.horizon_band) ** 2)
     outer = _VOTES.middle + np.abs(2 * now.corners[:, 0] / size[1] - 1)
     weights = _VOTES.anywhere + _VOTES.at_horizon * low + beside * (_VOTES.beside_sky + low) + within
     return np.asarray(weights * outer)
+
+
+def _share_of_sky(now: Tracking, sky: Plane, reach: float) -> Plane:
+    """Around each corner, within a fraction of the long side."""
+    return _sample(wide_blur(sky, max(sky.shape) * reach), now.corners, now.grey.shape)
 
 
 def _skyline_weights(flows: Plane, sky: Plane, motion: PlaneMotion, size: tuple[int, ...]) -> Points:

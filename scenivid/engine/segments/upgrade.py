@@ -42,7 +42,7 @@ _UNCHANGED_SINCE = {
     "faces": 11,
     "only": 7,
     "onnx": 6,
-    "sky": 8,
+    "sky": 11,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""

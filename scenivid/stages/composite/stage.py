@@ -25,6 +25,7 @@ from scenivid.stages.pipeline import Closeable, PooledStage
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
+    from scenivid.effects.sky.fades import LaterFrames
     from scenivid.effects.sky.layer import SkyState
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.stages.batches import Batch
@@ -82,6 +83,7 @@ class Composite(PooledStage):
         batch_workers: int = 1,
         first_sky: SkyState | None = None,
         face_models_note: str | None = None,
+        later_frames: LaterFrames | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -92,13 +94,15 @@ class Composite(PooledStage):
             pixel_aspect, outcomes: as in `Scene`.
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
-            first_sky, face_models_note: as in `LayerContext`.
+            first_sky, face_models_note, later_frames: as in `LayerContext`.
 
         Raises:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        context = LayerContext(1.0 if ink is None else ink, consistency, first_sky, face_models_note)
+        context = LayerContext(
+            1.0 if ink is None else ink, consistency, first_sky, face_models_note, later_frames
+        )
         self._drawing = create_layers(effects, Phase.DRAWING, context)
         self._textures = create_layers(effects, Phase.TEXTURE, context)
         self._masking = create_layers(effects, Phase.MASKING, context)
