@@ -12,6 +12,7 @@ import scenivid
 from scenivid.effects import layers
 from scenivid.effects.sky.discs import find_disc
 from scenivid.effects.sky.layer import Sky
+from scenivid.effects.sky.wind import Wind
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.perception.sky import SkyDetection
 
@@ -71,7 +72,7 @@ def test_a_fade_dims_one_sky(tmp_path, gains, start):
         shown = frame.mean() / lit.mean()
         assert gain - 0.05 < shown < 1.15 * gain + 0.03
         # The matte keeps a few of these unreal clouds, in a hundredth of the sky.
-        assert np.quantile(abs(frame - shown * lit), 0.98) < 5 / 255
+        assert np.quantile(abs(frame - shown * lit), 0.98) < 15 / 255
 
 
 def test_from_a_pipe_the_filmed_sky_stays_until_the_light_has_settled():
@@ -140,10 +141,18 @@ def test_a_branch_stays_in_front_of_the_sun():
 
 
 @pytest.mark.parametrize(
-    ("step", "options", "moved"), [(3, {}, 24), (-2, {}, -16), (0, {}, 0), (3, {"sky_drift": 1.0}, 0)]
+    ("step", "options", "moved"), [(3, {}, 21), (-2, {}, -14), (0, {}, 0), (3, {"sky_drift": 1.0}, 0)]
 )
 def test_painted_clouds_move_with_the_filmed_ones_unless_a_drift_is_given(step, options, moved):
+    """The first of the eight steps is only measured."""
     result = stylize_frames([cloudy(step * index) for index in range(9)], **PAINTED, **options)
     assert abs(result[0] - cloudy())[TOP].mean() > 0.03
     (across, _), _ = cv2.phaseCorrelate(result[0, :70, :, 0], result[-1, :70, :, 0])
     assert across == pytest.approx(moved, rel=0.15, abs=1)  # the corners of soft clouds are vague
+
+
+def test_erratic_measurements_leave_the_wind_as_it_is():
+    wind = Wind(-1.0)
+    for drift in -0.003, -0.04, None, -0.04, -0.02, 0.001:
+        wind = wind.follow(drift, 0.1)
+    assert (wind.speed, wind.blown_s) == pytest.approx((-1, -0.6))

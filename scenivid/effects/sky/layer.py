@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -18,13 +18,14 @@ from scenivid.effects.sky.layout import SkyLayout, compose, place_sun, restrain
 from scenivid.effects.sky.lights import add_lights, find_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.mood import Mood, read_mood
-from scenivid.effects.sky.painted import SPEEDS, PaintedSky
+from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import find_mirror
+from scenivid.effects.sky.wind import Wind
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
@@ -121,8 +122,7 @@ class SkyState:
     """The filmed sun or moon."""
     moon: float = 1.0
     """The opacity of the painted moon, which gives way to anything that may be a filmed one."""
-    blown_s: float = 0.0
-    """How far the filmed clouds have moved to the right, in seconds of the usual drift."""
+    wind: Wind = field(default_factory=Wind)
 
 
 class Sky:
@@ -249,7 +249,9 @@ class Sky:
         tracking, weights = shot.tracking, shot.hours
         is_outdated = handover.settled_s is not None and shot.layout.start_s < handover.settled_s
         if is_outdated and presence.accepted and shot.outgoing is None:
-            shot = replace(shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose, shot.blown_s))
+            shot = replace(
+                shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose, shot.wind.blown_s)
+            )
             shot = self._compose(scene, shot, presence.estimate, grey, valid)
         else:
             shot = replace(shot, tracking=track(tracking, grey, presence.shown, valid, scene.motion))
@@ -276,7 +278,7 @@ class Sky:
             tracking=start_tracking(grey, layout.horizon, valid),
             disc=None if disc is None else DiscTrack(disc, disc),
             moon=float(disc is None and find_lights(scene, sky, shot.midtone) is None),
-            blown_s=0.0,
+            wind=Wind(layout.wind),
         )
 
     def _replace(
@@ -312,7 +314,7 @@ class Sky:
                 return backdrop.render(layout, hours, view, result, drift_s, mood, blown_s, shot.moon)
             return backdrop.render(layout, hours, view, result, self._drift * drift_s, mood, None, shot.moon)
 
-        sky = render(self._backdrop, shot.layout, shot.tracking.pose, shot.blown_s)
+        sky = render(self._backdrop, shot.layout, shot.tracking.pose, shot.wind.blown_s)
         if old := shot.outgoing:
             sky.mix(render(self._outgoing_backdrop, old.layout, old.pose, old.blown_s), old.weight)
         if shot.disc and isinstance(self._backdrop, PaintedSky):
@@ -335,16 +337,14 @@ class Sky:
 
 
 def _follow_filmed_sky(shot: SkyState, scene: Scene, previous: CameraPose, elapsed_s: float) -> SkyState:
-    """Follow the clouds' motion, and the sun or the moon. A sky without clouds gets the usual wind."""
-    assert shot.tracking is not None and shot.layout is not None
+    """Follow the clouds' motion, and the sun or the moon."""
+    assert shot.tracking is not None
     sky = shot.presence.shown
-    filmed_s = shot.tracking.wind / SPEEDS["low"]
-    blown_s = shot.blown_s + lerp(shot.layout.wind * elapsed_s, filmed_s, shot.tracking.cloudiness)
     is_due = shot.tracking.age % _DISC_INTERVAL == 0
     found = find_disc(scene.small, sky * _inside(scene, sky.shape)) if is_due else None
     disc = follow_disc(shot.disc, found, (previous, shot.tracking.pose), elapsed_s)
     moon = min(shot.moon, 1 - disc.opacity) if disc else shot.moon
-    return replace(shot, blown_s=float(blown_s), disc=disc, moon=moon)
+    return replace(shot, wind=shot.wind.follow(shot.tracking.drift, elapsed_s), disc=disc, moon=moon)
 
 
 def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:

@@ -155,10 +155,8 @@ class Tracking:
     """Weight of the present estimate of `CameraPose.wide`; negative once it is final."""
     age: int = 0
     """Frames since the shot began."""
-    wind: float = 0.0
-    """How far the filmed clouds have moved to the right in this frame, in canvas units."""
-    cloudiness: float = 0.0
-    """1 if the sky has enough corners to measure that, and 0 if it has none."""
+    drift: float | None = None
+    """How far the filmed clouds have moved to the right in this frame, in canvas units; None if unknown."""
 
 
 def start_tracking(grey: Grey, horizon: float, valid: Grey) -> Tracking:
@@ -174,8 +172,9 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
         sky: probability of sky in this frame, [h, w] of any size.
     """
     moved, found = _track_corners(before, grey, valid, motion)
-    now = replace(before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1)
-    now = replace(now, wind=0.0, cloudiness=0.0)
+    now = replace(
+        before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1, drift=None
+    )
     if found.sum() < _CORNERS.fewest:
         velocity = _FIT.coasting * before.velocity
         return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
@@ -184,9 +183,10 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
     if motion is not None:
         weights *= _skyline_weights(before.corners[found] - now.corners, sky, motion, grey.shape)
     now = _fit_pose(now, was, are, weights)
-    if (in_clouds := _share_of_sky(now, sky, _VOTES.within_reach) > _VOTES.within_share[0]).any():
+    in_clouds = _share_of_sky(now, sky, _VOTES.within_reach) > _VOTES.within_share[0]
+    if in_clouds.sum() >= _CORNERS.fewest:
         drifts = (are - now.pose.project(before.pose.rays(was)))[0, in_clouds] * np.exp(-now.pose.zoom)
-        now = replace(now, wind=float(np.median(drifts)), cloudiness=min(len(drifts) / _CORNERS.fewest, 1))
+        now = replace(now, drift=float(np.median(drifts)))
     is_due = now.age % _CORNERS.refill_interval == 0 or found.mean() < _CORNERS.refill_below
     return _refill(now, valid) if is_due else now
 
