@@ -33,8 +33,6 @@ KERNELS = {
     "effects.sky.matte._unmix": "plane plane planes float float",
     "effects.sky.plates._draw_clouds": "plane planes planes int int int int planes grey int plane",
     "effects.sky.cumulus._draw_discs": "plane int int",
-    "effects.sky.matte._alpha": "plane grey planes planes int",
-    "effects.sky.matte._tint": "planes planes int",
     # A run begins with these itself.
     "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
     "styles.pyramid.compiled._activate": "plane float",
