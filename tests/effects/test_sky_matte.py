@@ -156,7 +156,9 @@ def test_a_bird_and_a_faint_wire_stay():
 @pytest.mark.parametrize(("exposure", "stays"), [(0.3, True), (1.0, False)])
 def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays):
     plain, _ = blue_sky()
-    spot = cv2.GaussianBlur(cv2.circle(np.zeros((360, 640), np.float32), (300, 80), 7, 1, -1), (0, 0), 3)
+    # A round one would be the sun.
+    oval = cv2.ellipse(np.zeros((360, 640), np.float32), (300, 80), (11, 4), 0, 0, 360, 1, -1)
+    spot = cv2.GaussianBlur(oval, (0, 0), 3)
     with_spot, without = (
         draw_layer(
             Sky("night", lambda _: by_colour(plain), variation=1),
