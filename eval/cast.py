@@ -6,6 +6,7 @@ edits      Cuts each clip of one person into five shots of five frames, with a z
            skin is the 65th percentile between the eyes and the mouth, as a mean of 8-bit R, G and B.
 dialogues  Crops two people of one clip, and cuts between them. The first gets a hair colour by a point.
 excerpts   Compares the paints of an excerpt with those of the whole clip, in the same frames.
+cost       Times the survey of a 1080p clip that is repeated for ten seconds, and for an hour.
 
 DIR receives the edits, their results and a sheet of each, which a later run reuses.
 """
@@ -14,7 +15,9 @@ from __future__ import annotations
 
 import argparse
 import json
+import subprocess
 import sys
+import time
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -22,6 +25,7 @@ from unittest.mock import patch
 
 import av
 import cv2
+import imageio_ffmpeg
 import numpy as np
 from programs import HERE, Program
 
@@ -52,6 +56,7 @@ _CHEEKS = [50, 101, 118, 5, 347, 330, 280, 425, 205]
 """Mesh points around the skin between the eyes and the mouth."""
 _EXCERPT_S = (1.2, 0.4)
 """Its start and its duration."""
+_TIMED = "clips/evening-woman-wall.mp4"
 _CHOICE = "hair=#00E000"
 
 
@@ -230,6 +235,30 @@ def check_excerpts(clips: list[Path], out: Path) -> None:
         print(f"| {clip.stem} | {skin:.1f}, {hair:.1f} |", flush=True)
 
 
+def time_survey(clip: Path, out: Path) -> None:
+    from scenivid.engine.surveyor import Surveyor  # `record` also runs in versions without it
+
+    finish, seconds = Surveyor.finish, []
+
+    def finish_and_time(*arguments: Any) -> Any:
+        began = time.process_time()
+        survey = finish(*arguments)
+        seconds.append(time.process_time() - began)
+        return survey
+
+    print("| Video | Processor time of the survey | Of the run |")
+    print("|---|--:|--:|")
+    for length_s, duration in (10, None), (3600, Fraction(1, 10)):
+        video = out / f"{length_s}s.mp4"
+        loop = ["-stream_loop", "-1", "-i", str(clip), "-t", str(length_s), "-an", "-c", "copy", str(video)]
+        subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-v", "error", "-y", *loop], check=True)
+        began = time.process_time()
+        with patch.object(Surveyor, "finish", finish_and_time):
+            scenivid.stylize(video, out / "timed.mp4", duration=duration, overwrite=True)
+        whole = "" if duration else f"{time.process_time() - began:.0f} s"
+        print(f"| {length_s} s | {seconds[-1]:.1f} s | {whole} |", flush=True)
+
+
 def main() -> None:
     if sys.argv[1:2] == ["--record"]:
         return record(Path(sys.argv[2]), Path(sys.argv[3]), json.loads(sys.argv[4]))
@@ -237,7 +266,7 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--before", type=Path, required=True)
     parser.add_argument("--out", type=Path, required=True)
-    parser.add_argument("--parts", nargs="+", default=["edits", "dialogues", "excerpts"])
+    parser.add_argument("--parts", nargs="+", default=["edits", "dialogues", "excerpts", "cost"])
     parser.add_argument("--sets", nargs="+", choices=_SETS, default=list(_SETS))
     options = parser.parse_args()
     data, out = options.data.resolve(), options.out.resolve()
@@ -249,6 +278,8 @@ def main() -> None:
         check_dialogues([data / f"{name}.mp4" for name in _DIALOGUES.split()], out)
     if "excerpts" in options.parts:
         check_excerpts(clips, out)
+    if "cost" in options.parts:
+        time_survey(data / _TIMED, out)
 
 
 if __name__ == "__main__":
