@@ -34,10 +34,12 @@ from scenivid.video.sampling import read_frames, spread_frames
 _SPACING = 18
 """Frames of the source for each surveyed one, which takes about as long as rendering one."""
 _LEAST_FRAMES = 8
-_MOST_FRAMES = 32
+_MOST_FRAMES = 28
 """Limits of the number of surveyed frames."""
 _LEAST_SPACING = 3
 """Closer frames would add nothing, even in the shortest clip."""
+_FEW_FACES = 0.25
+"""The share of frames with a face up to which time is left for more, since the others take little."""
 _MOST_FACES = 6
 """The largest faces of a frame that are measured, which bounds the time for a crowd."""
 _FILE = "survey.states"
@@ -63,26 +65,19 @@ class Surveyor:
         count = min(max(frames // _SPACING, _LEAST_FRAMES), _MOST_FRAMES, ceil(frames / _LEAST_SPACING))
         self._indices = spread_frames(source, count)
         self._done = 0
+        self._with_faces: list[int] = []
+        self._has_looked_again = False
         self._views: list[FaceView] = []
         self.survey: Survey | None = None
         """The result, once there is one."""
 
     def advance(self, deadline: float = inf) -> Survey | None:
         """Survey more frames; return None if `time.monotonic` passes `deadline` before the last one."""
-        if self.survey is not None:
-            return self.survey
-        size = tracking_size(self._source.info)
-        remaining = self._indices[self._done :]
-        with closing(
-            read_frames(self._source, remaining, size, self._settings.reading, self._settings.lut)
-        ) as frames:
-            for index, clip in frames:
-                self._report_progress()
-                self._views += self._view_frame(clip)
-                self._done = self._indices.index(index) + 1
-                if time.monotonic() > deadline:
-                    return None
-        self.survey = Survey.of(self._views)
+        while self.survey is None:
+            if not self._read_remaining(deadline):
+                return None
+            if self._has_looked_again or not self._look_again():
+                self.survey = Survey.of(self._views)
         return self.survey
 
     def finish(self, folder: Path | None) -> Survey:
@@ -97,6 +92,32 @@ class Surveyor:
             with atomic.output_errors(folder):
                 save_states(survey, folder / _FILE)
         return survey
+
+    def _read_remaining(self, deadline: float) -> bool:
+        size = tracking_size(self._source.info)
+        reading, lut = self._settings.reading, self._settings.lut
+        with closing(read_frames(self._source, self._indices[self._done :], size, reading, lut)) as frames:
+            for index, clip in frames:
+                self._report_progress()
+                if views := self._view_frame(clip):
+                    self._views += views
+                    self._with_faces.append(index)
+                self._done = self._indices.index(index) + 1
+                if time.monotonic() > deadline:
+                    return False
+        self._done = len(self._indices)
+        return True
+
+    def _look_again(self) -> bool:
+        """If few frames had a face, add their neighbours, because a single view decides little."""
+        self._has_looked_again = True
+        frames = self._source.info.frames or 0
+        if len(self._with_faces) > _FEW_FACES * len(self._indices) or frames > _SPACING * _MOST_FRAMES:
+            return False
+        offset = frames // len(self._indices) // _LEAST_SPACING
+        neighbours = {index + step for index in self._with_faces for step in (-offset, offset)}
+        self._indices += sorted(neighbours - set(self._indices))
+        return True
 
     def _report_progress(self) -> None:
         if len(self._indices) >= _LEAST_FRAMES and self._done % _LEAST_FRAMES == 0:

@@ -22,7 +22,8 @@ from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.stills import StillRenderer
 from scenivid.weights.wheel import FACES
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")]
+NO_MODELS = "needs the face models"
+pytestmark = [pytest.mark.torch, pytest.mark.slow, pytest.mark.skipif(not FACES.is_cached, reason=NO_MODELS)]
 RATE = 10
 SHOT_FRAMES = 5
 SETTINGS = StylizeSettings("anime", sky="keep", glow=0.0, inference_size=180, codec="ffv1")

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from fractions import Fraction
+from pathlib import Path
 from types import SimpleNamespace
 
 import cv2
@@ -21,7 +22,7 @@ RATE_HZ = 24
 
 
 def _build(**options):
-    reader = SimpleNamespace(info=SimpleNamespace(rate_hz=RATE_HZ))
+    reader = SimpleNamespace(info=SimpleNamespace(rate_hz=RATE_HZ, path=Path("-")), seconds=None)
     settings = RunSettings.of(StylizeSettings(paint="full", **options))
     return build(Request(settings, SIZE, reader=reader, segment_lengths=SegmentLengths(7)))
 

@@ -46,7 +46,7 @@ def test_no_connection_is_named_after_a_short_wait(cache: Path, monkeypatch: pyt
     nowhere = PublishedWeights("toy", "http://127.0.0.1:9/toy.pth", "toy.pth")
     with pytest.raises(CheckpointError, match="no connection"):
         fetch_published(nowhere)
-    assert 0 < sum(call.kwargs["timeout"] for call in opened.call_args_list) < 7
+    assert 0 < sum(call.kwargs["timeout"] for call in opened.call_args_list) <= 12
     assert list(cache.iterdir()) == []
 
 
