@@ -10,8 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
-from itertools import groupby
-from os.path import commonprefix
+from itertools import groupby, takewhile
 from pathlib import Path
 
 import numpy as np
@@ -146,6 +145,11 @@ def _pattern(names: Sequence[str]) -> str:
             first[index] = f"%0{width}d" if width > 1 else "%d"
     if len(match_pattern(Path("".join(first)), list(names))) == len(names):
         return "".join(first)
-    start = commonprefix(names)  # noqa: RUF071 (not of paths)
-    end = commonprefix([name[len(start) :][::-1] for name in names])[::-1]  # noqa: RUF071
+    start = _common_prefix(names)
+    end = _common_prefix([name[len(start) :][::-1] for name in names])[::-1]
     return f"{start}*{end}"
+
+
+def _common_prefix(names: Sequence[str]) -> str:
+    columns = takewhile(lambda letters: len(set(letters)) == 1, zip(*names, strict=False))
+    return "".join(letters[0] for letters in columns)
