@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
 from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
+from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import wide_blur
+from scenivid.imaging.placement import add, scale_and_add, update
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import minimum, pointwise
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import add_resized, resize
+from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 from scenivid.notes import Note
 
@@ -66,7 +68,7 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
     scale = luma_of(gain)
     rest = cv.transform(rgb * (gain - cv.merge([scale] * 3)) + offset, canvas.from_rgb)
     for plane, added in zip((canvas.luma, *canvas.chroma), cv.split(rest), strict=True):
-        add_resized(plane, added, scale, plane)
+        update(scale_and_add, plane, scale, added)
 
 
 class Glow:
@@ -100,7 +102,7 @@ class Glow:
         change = added[..., 0].max()
         if scene.light is None:
             for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
-                add_resized(plane, part, out=plane)
+                update(add, plane, part)
         else:
             gain = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
             change = max(change, float(np.max(rgb * (gain - 1))))
@@ -109,7 +111,12 @@ class Glow:
             scene.skipped("glow", NO_GLOW)
         else:
             scene.applied("glow")
-        cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
+        update(_limit_to_white, scene.result.luma)
+
+
+@pointwise
+def _limit_to_white(luma: Field) -> Field:
+    return minimum(luma, 1.0)
 
 
 def _gradients(light: Light, rgb: Plane, strength: Plane) -> Plane:

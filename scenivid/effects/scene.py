@@ -10,20 +10,22 @@ made it. The layer keeps no state for this.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
-
-import numpy as np
 
 from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
+from scenivid.imaging.placement import place
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.resampling import halve, resize
+from scenivid.imaging.resampling import resize
+from scenivid.imaging.tensors import array_module
 from scenivid.motion.consistency import working_size
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
@@ -84,21 +86,37 @@ class Scene:
 
     @cached_property
     def reduced(self) -> Canvas:
-        """The source, halved for as long as its long side stays at 640 pixels or more."""
-        luma = self.source.luma
-        while max(luma.shape) >= 1280 and luma.shape[0] % 2 == luma.shape[1] % 2 == 0:
-            luma = halve(luma)
-        if luma is self.source.luma:
-            return self.source
+        """The source on the host, halved for as long as its long side stays at 640 pixels or more."""
+        height, width = self.source.size
+        while max(height, width) >= 1280 and height % 2 == width % 2 == 0:
+            height //= 2
+            width //= 2
+        if (height, width) == self.source.size:
+            return self.source.to_host()
         chroma = self.source.chroma
-        if chroma.shape[1:] != luma.shape:
-            chroma = np.stack([resize(plane, luma.shape) for plane in chroma])
-        return Canvas(luma, chroma, self.source.matrix)
+        if chroma.shape[1:] != (height, width):
+            chroma = array_module(chroma).stack([resize(plane, (height, width)) for plane in chroma])
+        return Canvas(resize(self.source.luma, (height, width)), chroma, self.source.matrix).to_host()
 
     @cached_property
     def small(self) -> Plane:
         """The source as RGB with square pixels and a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
         return self.reduced.read(size=working_size(*self.display_size, ANALYSIS_SIDE))
+
+    def to_host(self) -> Scene:
+        """The scene with both canvases as arrays."""
+        if self.result.is_on_host:
+            return self
+        return replace(self, source=self.source.to_host(), result=self.result.to_host())
+
+    @contextmanager
+    def on_host(self) -> Iterator[Scene]:
+        """As `to_host`, but what is drawn there is copied back."""
+        scene = self.to_host()
+        yield scene
+        if scene is not self:
+            self.result.luma[:] = place(scene.result.luma, self.result.luma)
+            self.result.chroma[:] = place(scene.result.chroma, self.result.chroma)
 
     def applied(self, effect: str) -> None:
         """Record that an effect, such as 'faces', changed this frame. The run then has no note about it."""

@@ -22,7 +22,10 @@ class Phase(Enum):
     """The parts of compositing, in their order."""
 
     DRAWING = auto()
-    """Adds to the stylized frame. It is opaque from half of the style's strength."""
+    """Adds to the stylized frame. It is opaque from half of the style's strength.
+
+    On CUDA, its canvases are on the device: a layer uses formulas (`imaging.placement`), or `Scene.on_host`.
+    """
     TEXTURE = auto()
     """Grades the whole frame, or redraws it in another medium. It fades with the style's strength."""
     MASKING = auto()

@@ -104,7 +104,6 @@ def analysis_stages(
     stages: list[Stage] = [analyse]
     if plan.matte:
         precise = request.settings.effects.only is not None
-        on_cuda = plan.tensors and str(request.device).startswith("cuda")
         # A held mistake would show the filmed pixels with `--only`. Anime faces are metered by `persons`.
         stages.append(
             EstimateMatte(
@@ -114,7 +113,7 @@ def analysis_stages(
                 _parses_in_bf16(request, plan),
                 holds=not precise,
                 meters_faces=plan.layered and not persons and automatic,
-                parser=people_parser.cuda_parser(request.device) if on_cuda else None,
+                parser=people_parser.cuda_parser(request.device) if _is_on_cuda(request, plan) else None,
                 is_painted=bool(persons and persons.mixer),
                 marks_faces=plan.layered and plan.effects.faces > 0,
             )
@@ -191,12 +190,17 @@ def composite_stage(
         first_sky=request.shot.sky,
         face_models_note=face_models_note,
         later_frames=read_later_frames(request),
+        device=str(request.device) if _is_on_cuda(request, plan) else None,
     )
 
 
 def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
     """The people parser with which a run looks at heads."""
     return people_parser.people_parser(_parses_in_bf16(request, plan))
+
+
+def _is_on_cuda(request: Request, plan: Plan) -> bool:
+    return plan.tensors and str(request.device).startswith("cuda")
 
 
 def _parses_in_bf16(request: Request, plan: Plan) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import prod
 
 import cv2
 import numpy as np
@@ -10,9 +11,10 @@ from numpy.typing import ArrayLike
 
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.filters import blend
+from scenivid.imaging.placement import mix, to_host, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve, resize
+from scenivid.imaging.tensors import array_module
 from scenivid.jit.kernels import kernel, lerp
 from scenivid.pixels import Clip, StoredClip
 
@@ -22,7 +24,10 @@ Box = tuple[int, int, int, int]
 
 @dataclass(frozen=True, eq=False)
 class Canvas:
-    """One frame as luma and chroma planes, modified in place. Unmodified pixels keep their exact values."""
+    """One frame as luma and chroma planes, modified in place. Unmodified pixels keep their exact values.
+
+    On CUDA, the planes are tensors of the same shapes. They serve `copy`, `read`, `mix` and `placement`.
+    """
 
     luma: Plane
     """Nominally 0..1, [H, W]."""
@@ -70,6 +75,11 @@ class Canvas:
         return int(self.luma.shape[0] // self.chroma.shape[1])
 
     @property
+    def is_on_host(self) -> bool:
+        """Whether the planes are arrays."""
+        return isinstance(self.luma, np.ndarray)
+
+    @property
     def from_rgb(self) -> Plane:
         """The matrix that maps RGB to this canvas's Y, Cb and Cr, [3, 3]."""
         return colour.conversions(self.matrix)[0]
@@ -80,7 +90,12 @@ class Canvas:
 
     def copy(self) -> Canvas:
         """A canvas with arrays of its own."""
-        return Canvas(self.luma.copy(), self.chroma.copy(), self.matrix)
+        luma, chroma = (array_module(one).asarray(one, copy=True) for one in (self.luma, self.chroma))
+        return Canvas(luma, chroma, self.matrix)
+
+    def to_host(self) -> Canvas:
+        """The canvas as arrays. It is a copy only if the canvas is on a GPU."""
+        return Canvas(to_host(self.luma), to_host(self.chroma), self.matrix, self.alpha)
 
     def with_square_pixels(self, pixel_aspect: float) -> Canvas:
         """The canvas at its displayed width. `pixel_aspect` is a pixel's width divided by its height."""
@@ -104,7 +119,7 @@ class Canvas:
         if whole != (left, top, right, bottom):
             inner = slice(top - y0, bottom - y0), slice(left - x0, right - x0)
             chroma = [resize(plane, (y1 - y0, x1 - x0))[inner] for plane in chroma]
-        planes = cv.merge([resize(plane, size or luma.shape) for plane in (luma, *chroma)])
+        planes = cv.merge([to_host(resize(plane, size or luma.shape)) for plane in (luma, *chroma)])
         rgb: Plane = cv.transform(planes, colour.conversions(self.matrix)[1])
         return np.clip(rgb, 0, 1, out=rgb)
 
@@ -153,8 +168,8 @@ class Canvas:
             self.alpha[:] *= 1 - resize(weight, self.size)
             return
         for plane, target in zip((self.luma, *self.chroma), (other.luma, *other.chroma), strict=True):
-            weight = resize(weight, plane.shape) if weight.size > plane.size else weight
-            plane[:] = blend(plane, target, weight)
+            weight = resize(weight, plane.shape) if weight.size > prod(plane.shape) else weight
+            update(mix, plane, target, weight)
 
     def aligned(self, box: Box) -> Box:
         """The smallest box that contains `box` and consists of whole chroma pixels."""

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.fields import Field, split
+from scenivid.imaging.placement import to_host
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
@@ -45,7 +46,9 @@ def sobel_magnitude(image: Plane) -> Plane:
 
 
 def to_uint8(plane: Plane | Grey, gain: float = 255, offset: float = 0) -> Grey:
-    """`plane * gain + offset`, rounded and clamped to 8 bits."""
+    """`plane * gain + offset`, rounded and clamped to 8 bits. That of a tensor is copied to the host."""
+    if not isinstance(plane, np.ndarray):
+        return to_host((plane * gain + offset).round().clamp(0, 255).byte())
     return np.asarray(cv.addWeighted(plane, gain, plane, 0, offset, dtype=cv2.CV_8U), np.uint8)
 
 

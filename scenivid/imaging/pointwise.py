@@ -18,7 +18,7 @@ from scenivid.imaging.fields import Field, Value, dilate, erode, join, resize_to
 from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.jit.expressions import Recording, Term
-from scenivid.jit.vector_loop import VectorLoop
+from scenivid.jit.vector_loop import VectorLoop, can_overwrite
 from scenivid.jit.vectors import LANES, MIN_ENLARGEMENT, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
@@ -31,12 +31,13 @@ def pointwise(formula: _Formula) -> _Formula:
     """Decorate a formula whose positional arguments are numbers and fields of one channel.
 
     Arguments and results may be grouped in tuples and dataclasses. Fields are resized to the size of the
-    first one, except for those of one pixel, which are broadcast.
+    first one, except for those of one pixel, which are broadcast. With `in_place=True`, the result
+    may be the first argument itself, overwritten; the formula must then read no neighbours.
     """
     traces: dict[int, _Trace] = {}
 
     @wraps(formula)
-    def call(*arguments: Any) -> Any:
+    def call(*arguments: Any, in_place: bool = False) -> Any:
         values = leaves(arguments)
         if _is_traced(values[0]):  # a formula that another one calls becomes part of that
             return formula(*arguments)
@@ -44,7 +45,7 @@ def pointwise(formula: _Formula) -> _Formula:
             return formula(*with_leaves(arguments, _resize_to_first(values)))
         if len(values) not in traces:
             traces[len(values)] = _Trace(formula, arguments)
-        return traces[len(values)].run(values)
+        return traces[len(values)].run(values, in_place)
 
     return cast(_Formula, call)
 
@@ -169,9 +170,12 @@ class _Trace:
         self._channels = [len(terms) for terms in stacks]
         self._loop = VectorLoop(program.instructions, [term.number for terms in stacks for term in terms])
 
-    def run(self, values: list[Any]) -> Any:
+    def run(self, values: list[Any], in_place: bool) -> Any:
         size = values[0].shape[1:]
-        results = [allocate((channels, *size)) for channels in self._channels]
+        if in_place and can_overwrite(values[0]):
+            results = values[:1]
+        else:
+            results = [allocate((channels, *size)) for channels in self._channels]
         self._loop([_for_loop(one, size) for one in values], results)
         return with_leaves(self._tree, results)
 

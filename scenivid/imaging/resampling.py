@@ -1,4 +1,4 @@
-"""Resizing float32 planes and applying fields of a lower resolution to them."""
+"""Resizing float32 planes."""
 
 from __future__ import annotations
 
@@ -9,20 +9,24 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.rows import resized_row, resizer
-from scenivid.jit.kernels import kernel
+from scenivid.imaging.tensors import resize_plane
 
 AREA_FACTOR = 2.0
 """Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""
 
 
 def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
-    """Resize [h, w] or [h, w, c] to `size` (height, width), by area averaging or linear interpolation."""
+    """Resize [h, w] or [h, w, c] to `size` (height, width), by area averaging or linear interpolation.
+
+    A tensor, [h, w], stays on its device.
+    """
     while all(now % 2 == 0 and now >= 2 * then for now, then in zip(plane.shape[:2], size, strict=True)):
         plane = halve(plane)  # step by step is far faster than at once
     if plane.shape[:2] == tuple(size):
         return plane
     smaller = AREA_FACTOR * size[0] <= plane.shape[0] and AREA_FACTOR * size[1] <= plane.shape[1]
+    if not isinstance(plane, np.ndarray):
+        return resize_plane(plane, size, "area" if smaller else "bilinear")
     how = cv2.INTER_AREA if smaller else cv2.INTER_LINEAR
     other: Plane = cv.resize(plane, (size[1], size[0]), interpolation=how)
     return other
@@ -42,33 +46,11 @@ def resize_bilinear(planes: Plane, size: tuple[int, int]) -> Plane:
     return result
 
 
-def add_resized(plane: Plane, offset: Plane, gain: Plane | None = None, out: Plane | None = None) -> Plane:
-    """plane · gain + offset, with two fields of one size that are resized linearly. `out` may be `plane`."""
-    out = np.empty_like(plane) if out is None else out
-    assert out.shape == plane.shape
-    _add_resized(plane, np.array([offset] if gain is None else [offset, gain], np.float32), out)
-    return out
-
-
-@kernel
-def _add_resized(plane: Plane, fields: Plane, out: Plane) -> None:
-    height, width = plane.shape
-    resized = resizer(fields, height, width)
-    for y in range(height):
-        row = resized_row(resized, y)
-        if len(fields) == 1:
-            for x in range(width):
-                row[0, x] += plane[y, x]
-        else:
-            for x in range(width):
-                row[0, x] += plane[y, x] * row[1, x]
-        for x in range(width):  # in a loop of its own, as one that may overwrite its input isn't vectorized
-            out[y, x] = row[0, x]
-
-
 def halve(plane: NDArray[Any]) -> NDArray[Any]:
     """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
     plane = pad_to_even(plane)
+    if not isinstance(plane, np.ndarray):
+        return resize_plane(plane, [side // 2 for side in plane.shape], "area")
     # At this factor both methods take the same means, and for floats the linear one is faster.
     how = cv2.INTER_LINEAR if plane.dtype == np.float32 else cv2.INTER_AREA
     return cv2.resize(plane, (plane.shape[1] // 2, plane.shape[0] // 2), interpolation=how)

@@ -24,6 +24,19 @@ def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
     return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)
 
 
+def resize_plane(plane: Any, size: Sequence[int], mode: str) -> Any:
+    """Resize [h, w] with a mode of `F.interpolate`."""
+    return F.interpolate(plane[None, None], tuple(size), mode=mode)[0, 0]
+
+
+def sample_texture(texture: Any, across: Any, down: Any, padding: str) -> Any:
+    """Sample [h, w, c] linearly at pixel coordinates, [H, W], as `cv2.remap` does. Returns [c, H, W]."""
+    height, width, _ = texture.shape
+    grid = torch.stack([(2 * across + 1) / width - 1, (2 * down + 1) / height - 1], -1)
+    image = texture.permute(2, 0, 1)[None].float()
+    return F.grid_sample(image, grid[None], padding_mode=padding, align_corners=False)[0]
+
+
 def sampling_grid(offset: Tensor) -> Tensor:
     """The grid for `sample_border` that displaces each pixel by its (x, y) in `offset`, [N, 2, H, W]."""
     height, width = offset.shape[-2:]

@@ -28,10 +28,9 @@ KERNELS = {
     # Most runs need these late, and in the opposite order, so that neither process waits for the other.
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",
-    "imaging.resampling._add_resized": "plane planes plane",
     # Whether a run needs these depends on its size, its style and its footage.
-    "effects.sky.matte._unmix": "plane plane planes float float",
-    "effects.sky.plates._draw_clouds": "plane planes planes int int int int planes grey int plane",
+    "effects.sky.matte._darkest_lines": "grey grey int int",
+    "effects.sky.plates._sample": "grey int int int int planes grey int planes",
     "effects.sky.cumulus._draw_discs": "plane int int",
     # A run begins with these itself.
     "styles.pyramid.compiled._render": "planes row planes row plane planes plane",

@@ -62,6 +62,12 @@ class VectorLoop:
         self._kernels[pattern](*table)
 
 
+def can_overwrite(image: Array) -> bool:
+    """Whether a loop may write the image that it reads. In other widths, a row's last vectors overlap."""
+    is_plain = image.dtype == np.float32 and image.flags.c_contiguous and image.flags.writeable
+    return is_plain and image.shape[-1] % (_INTERLEAVED * LANES) == 0
+
+
 def _make_readable(image: Array) -> Array:
     """Pad a narrow image, so that a whole vector can be loaded from its last row."""
     return np.pad(image.ravel(), (0, LANES)) if image.shape[2] < LANES else image

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-import torch
-from torch import Tensor
+from typing import TYPE_CHECKING
+
+from scenivid.machine.lazy import torch
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 
 def upload(tensor: Tensor, device: torch.device) -> Tensor:

@@ -102,7 +102,7 @@ def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(s
     layout, shifts = SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=clouds), []
     for layer in ("high", "low"):
         views = view, _drift(view, layer, 10.0 * layout.wind)
-        start, later = (sky._plate(layout, layer, one).sample(one)[1] for one in views)
+        start, later = (sky._sample(layout, layer, one, canvas(HILLS))[1] for one in views)
         shifts.append(cv2.phaseCorrelate(start, later)[0][0])
     assert shifts == pytest.approx([3.8, 11.2], abs=1)
     moving, still = (stylize_frames([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))

@@ -10,8 +10,9 @@ from scenivid.effects.textures.anchors import Anchor
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import blend
+from scenivid.imaging.placement import add, evaluate, scale_and_add, update
 from scenivid.imaging.ramps import ramp, smoothstep
-from scenivid.imaging.resampling import add_resized, halve, resize_linear
+from scenivid.imaging.resampling import halve, resize_linear
 from scenivid.styles.colour_lut import NODES, apply_to_planes, pack_lut, trilinear
 
 SIZES = [(12, 20), (24, 40), (18, 30), (41, 67), (5, 9), (1, 1)]
@@ -30,10 +31,11 @@ def close(actual, wanted, tolerance=1e-5):
 @pytest.mark.parametrize("size", SIZES)
 def test_fields_are_resized_as_by_opencv(small, size):
     (plane, other), (offset, gain) = noise(2, *size), noise(2, *small)
-    close(add_resized(plane, offset), plane + resize_linear(offset, size))
+    close(evaluate(add, plane, offset), plane + resize_linear(offset, size))
     close(blend(plane, other, gain, 0.5), plane + 0.5 * resize_linear(gain, size) * (other - plane))
     wanted = plane * resize_linear(gain, size) + resize_linear(offset, size)
-    close(add_resized(plane, offset, gain, plane), wanted)
+    update(scale_and_add, plane, gain, offset)
+    close(plane, wanted)
 
 
 def test_ramps_run_in_either_direction():
@@ -90,13 +92,18 @@ def test_masks_are_combined_where_they_overlap(corner):
 
 
 def test_unmixing_recovers_the_foreground_of_partly_transparent_pixels():
-    foreground, behind, alpha = noise(12, 20), noise(1, 3, 5), np.clip(2 * noise(8, 20) - 0.5, 0, 1)
-    mixed = foreground.copy()
-    mixed[:8] += alpha * (resize_linear(behind[0], (12, 20)) - foreground)[:8]
-    unmixed = mixed.copy()
-    matte._unmix(unmixed, alpha, behind, 0.0, 1.0)
-    close((unmixed - mixed)[:8], (foreground - mixed)[:8] * np.minimum(5 * alpha, 1) * (alpha < 0.998), 1e-4)
-    assert np.array_equal(unmixed[8:], foreground[8:])
+    foreground, behind, alpha = noise(8, 20), noise(2, 5), np.clip(2 * noise(20, 8).T - 0.5, 0, 1)
+    mixed = foreground + alpha * (resize_linear(behind, (8, 20)) - foreground)
+    unmixed = evaluate(matte._unmix, mixed, alpha, behind, (0.0, 1.0))
+    close(unmixed - mixed, (foreground - mixed) * np.minimum(5 * alpha, 1) * (alpha < 0.998), 1e-4)
+
+
+@pytest.mark.parametrize("width", [20, 128, 130])
+def test_a_plane_is_updated_once_whatever_its_width(width):
+    plane = noise(4, width)
+    wanted = plane + 1
+    update(add, plane, 1.0)
+    close(plane, wanted)
 
 
 def test_noise_is_advected_as_by_a_periodic_remap():

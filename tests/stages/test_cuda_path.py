@@ -95,7 +95,7 @@ def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> N
 
 @pytest.mark.parametrize(
     ("options", "count"),
-    [({}, 5), ({"serial": True, "guard": "on", "glow": 0.5}, 4)],
+    [({}, 5), ({"serial": True, "guard": "on"}, 4)],
 )
 def test_the_simulated_device_gives_the_bytes_of_the_cpu(
     cuda: SimulatedCuda, options: dict, count: int
@@ -103,7 +103,14 @@ def test_the_simulated_device_gives_the_bytes_of_the_cpu(
     settings = replace(SETTINGS, **options)
     assert np.array_equal(_simulate(cuda, settings, count), _run(settings, _clips(count), "cpu"))
     assert cuda.async_uploads == cuda.async_downloads == -(-count // settings.batch)
-    assert len(cuda.streams) == (7 if "guard" in options else 5)  # one for each stage
+    assert len(cuda.streams) == (6 if "guard" in options else 5)  # one for each stage
+
+
+def test_the_glow_is_drawn_on_the_device(cuda):
+    settings = replace(SETTINGS, glow=0.5)
+    difference = _simulate(cuda, settings, 2).astype(int) - _run(settings, _clips(2), "cpu")
+    assert np.abs(difference).max() <= 1
+    assert cuda.async_downloads > 2
 
 
 def test_raft_in_half_precision_deflickers_as_on_the_cpu(cuda):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -48,15 +49,25 @@ class Faces:
                 scene.skipped("face models", self._face_models_note)
             return
         _report_absence(scene, scene.cast)
+        with scene.on_host() if scene.cast.people.faces else nullcontext(scene) as local:
+            self._redraw(local, scene.cast)
+
+    def state(self) -> object:
+        return self.characters, self._skins
+
+    def restore(self, state: Any, /) -> None:
+        self.characters, self._skins = state
+
+    def _redraw(self, scene: Scene, cast: Cast) -> None:
         with scene.turn.in_order("face character"):
-            faces = self._update(scene, scene.cast)
+            faces = self._update(scene, cast)
         to_source = View.over((0, 0, *scene.display_size[::-1]), scene.result.size).matrix
         frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
         styled = {}
         skins = {}
         for number, (face, character) in faces.items():
             styled[number] = frame.through(face.matrix).read(character.matte.grid.view)
-            skins[number] = measure_skin(styled[number], character.matte, scene.cast.has_paints)
+            skins[number] = measure_skin(styled[number], character.matte, cast.has_paints)
         with scene.turn.in_order("face paint"):
             before = {} if scene.cut else self._skins
             skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}
@@ -66,12 +77,6 @@ class Faces:
             self._draw(frame.through(face.matrix), face, character, styled[number], skins[number])
             if character.visibility.has_features:
                 scene.applied("faces")
-
-    def state(self) -> object:
-        return self.characters, self._skins
-
-    def restore(self, state: Any, /) -> None:
-        self.characters, self._skins = state
 
     def _update(self, scene: Scene, cast: Cast) -> dict[int, tuple[Face, Character]]:
         """The faces to draw by the number of their track, largest first. A hidden one keeps its character."""

@@ -13,11 +13,12 @@ import numpy as np
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
 from scenivid.effects.sky.puffs import grow_lobes, grow_puffs, place_lobes
-from scenivid.imaging.filters import wide_blur
+from scenivid.imaging.fields import Field, coarse_blur
+from scenivid.imaging.placement import evaluate
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.pointwise import Range
+from scenivid.imaging.pointwise import Range, clip, lerp, maximum, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import kernel, lerp
+from scenivid.jit.kernels import clamp, kernel
 
 
 @dataclass(frozen=True)
@@ -121,11 +122,18 @@ def paint_cumulus(
     streaks = noise(_BASE.streaks)
     light, cover = _roughen(drawn, noise, streaks * in_base * _BASE.streak_across, unit)
 
-    tone = _tone(light, cover, in_base, unit)
+    blurs = [
+        tuple(
+            coarse_blur(plane[None], max(unit * radius, _EDGES.least_blur_px))[0] for plane in (light, cover)
+        )
+        for radius in (_TONES.near_blur, _TONES.broad_blur)
+    ]
+    near, broad = (total / (weight + 1e-3) for total, weight in blurs)
+    inside = coarse_blur(cover[None], max(unit * _TONES.rim_blur, _EDGES.least_blur_px))[0]
     start, end = _BASE.fade
     fade = smoothstep(altitude + _BASE.streak_up * streaks, start, end + _BASE.fade_share * height)
-    veil = 1 - _BASE.transparency * in_base * smoothstep(tone, *_BASE.shade)
-    return tone, smoothstep(cover, *_EDGES.outline) * fade * veil
+    tone, alpha = evaluate(_shade, light, cover, near, broad, inside, in_base, fade)
+    return tone, alpha
 
 
 def _roughen(planes: Plane, noise: NoiseField, wind: Plane, unit: float) -> list[Plane]:
@@ -136,20 +144,19 @@ def _roughen(planes: Plane, noise: NoiseField, wind: Plane, unit: float) -> list
     return [cv.remap(cv.GaussianBlur(plane, (0, 0), sigma), across, down, flags) for plane in planes]
 
 
-def _tone(light: Plane, cover: Plane, in_base: Plane, unit: float) -> Plane:
-    """`light` is premultiplied by `cover`."""
-
-    def blur(radius: float) -> Plane:
-        return wide_blur(light, unit * radius) / (wide_blur(cover, unit * radius) + 1e-3)
-
-    near = blur(_TONES.near_blur)
-    gradient = np.clip(lerp(near, blur(_TONES.broad_blur), _TONES.broad_share), *_TONES.gradient_limits)
-    rim = smoothstep(wide_blur(cover, unit * _TONES.rim_blur), *_TONES.rim_cover) * (1 - in_base)
-    tone: Plane = _TONES.base + _TONES.slope * gradient + _TONES.rim * rim
-    crisp = lerp(light / np.maximum(cover, 1e-3), near, _TONES.near_share)
+@pointwise
+def _shade(
+    light: Field, cover: Field, near: Field, broad: Field, inside: Field, in_base: Field, fade: Field
+) -> Field:
+    """Tone and opacity. `light` is premultiplied by `cover`; the next three are blurs of the two."""
+    gradient = clip(lerp(near, broad, _TONES.broad_share), *_TONES.gradient_limits)
+    rim = smoothstep(inside, *_TONES.rim_cover) * (1 - in_base)
+    tone = _TONES.base + _TONES.slope * gradient + _TONES.rim * rim
+    crisp = lerp(light / maximum(cover, 1e-3), near, _TONES.near_share)
     for step in _TONES.steps:
-        tone += step.rise * smoothstep(crisp, *step.light)
-    return tone
+        tone = tone + step.rise * smoothstep(crisp, *step.light)
+    veil = 1 - _BASE.transparency * in_base * smoothstep(tone, *_BASE.shade)
+    return stack(tone, smoothstep(cover, *_EDGES.outline) * fade * veil)
 
 
 @kernel
@@ -161,7 +168,8 @@ def _draw_discs(discs: Plane, height: int, width: int) -> Plane:
         radius += 0.5
         for row in range(max(int(np.ceil(y - radius)), 0), min(int(np.floor(y + radius)) + 1, height)):
             half = np.sqrt(max(radius * radius - (np.float32(row) - y) ** 2, 0.0))
-            for column in range(max(int(np.ceil(x - half)), 0), min(int(np.floor(x + half)) + 1, width)):
+            left, right = max(int(np.ceil(x - half)), 0), clamp(int(np.floor(x + half)) + 1, 0, width)
+            for column in range(np.uintp(left), np.uintp(right)):  # unsigned, so that it is vectorized
                 out[0, row, column] = light
                 out[1, row, column] = 1.0
     return out

@@ -17,11 +17,13 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import value_of
 from scenivid.effects.sky.matte import SkyMatte
 from scenivid.effects.sky.pose import CameraPose, Points, image_points
-from scenivid.imaging.canvas import Box, Canvas
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA, luma_of
+from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import gaussian_blur
+from scenivid.imaging.placement import place, update
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.pointwise import Range
+from scenivid.imaging.pointwise import Range, exp, maximum, pointwise
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.trees import blend_leaves
@@ -148,46 +150,68 @@ def follow_disc(
 
 def erase_disc(rgb: Plane, disc: Disc) -> Plane:
     """An image with the sky's colour in the disc's place, so that no cloud is traced there."""
-    _, distances = _locate(disc, (rgb.shape[0], rgb.shape[1]), 1.0, math.inf)
-    return np.asarray(lerp(rgb, disc.around, ramp(distances, *_ARTWORK.cleared)[..., None]), np.float32)
+    across, down = _locate(disc, (rgb.shape[0], rgb.shape[1]), 1.0)
+    cleared = ramp(np.hypot(across, down[:, None]), *_ARTWORK.cleared)
+    return np.asarray(lerp(rgb, disc.around, cleared[..., None]), np.float32)
 
 
 def draw_disc(sky: Canvas, matte: SkyMatte, track: DiscTrack, scene: Scene, gain: float) -> None:
     """Draw the disc on the painted sky, and open the matte for it. `gain` is as in `Fade`."""
     disc = track.shown
-    box, distances = _locate(disc, scene.result.size, scene.pixel_aspect, _ARTWORK.glow_reach, sky.size[0])
-    if not distances.size:
-        return
-    half_pixel = 0.5 / (max(disc.radius, _ARTWORK.smallest) * max(scene.display_size))
-    body = ramp(distances, 1 + half_pixel, 1 - half_pixel)
-    glow = np.exp(-(distances - 1).clip(0) / _ARTWORK.glow_falloff) * ramp(distances, _ARTWORK.glow_reach, 1)
-    cover = np.maximum(body, glow * lerp(*_ARTWORK.glow_opacity, disc.sunlike))
-    sky.over(
-        box, np.asarray(lerp(disc.glow, disc.colour, body[..., None]), np.float32), track.opacity * cover
+    across, down = _locate(disc, scene.result.size, scene.pixel_aspect)
+    reach = -_ARTWORK.glow_reach, _ARTWORK.glow_reach
+    (left, right), (top, bottom) = (
+        axis.searchsorted(reach).tolist() for axis in (across, down[: sky.size[0]])
     )
+    if left == right or top == bottom:
+        return
+    left, top, right, bottom = sky.aligned((left, top, right, bottom))
+    distances = (
+        place(across[left:right], sky.luma) ** 2 + place(down[top:bottom, None], sky.luma) ** 2
+    ) ** 0.5
+    half_pixel = 0.5 / (max(disc.radius, _ARTWORK.smallest) * max(scene.display_size))
+    glow_opacity = lerp(*_ARTWORK.glow_opacity, disc.sunlike)
+    fine = np.s_[top:bottom, left:right]
+    coarse = np.s_[top // sky.step : bottom // sky.step, left // sky.step : right // sky.step]
+    planes = sky.luma[fine], *(plane[coarse] for plane in sky.chroma)
+    for plane, weights in zip(planes, sky.from_rgb, strict=True):
+        colours = weights @ disc.glow, weights @ disc.colour
+        update(_paint_disc, plane, distances, colours, half_pixel, glow_opacity, track.opacity)
 
-    left, top, right, bottom = box
-    fine, coarse = matte.alphas
-    region = fine[top:bottom, left:right]
-    darkness = float(disc.around @ LUMA) - scene.source.luma[top:, left:right][: len(region)] / gain
-    is_open = ramp(darkness, *_ARTWORK.hidden) * ramp(distances[: len(region)], *_ARTWORK.cleared)
-    np.maximum(region, track.opacity * is_open, out=region)
-    coarse[:] = resize(fine, coarse.shape)
+    alpha, coarse_alpha = matte.alphas
+    if rows := len(alpha[fine]):
+        filmed = scene.source.luma[fine][:rows]
+        update(_open_matte, alpha[fine], distances[:rows], filmed, gain, disc.around @ LUMA, track.opacity)
+        coarse_alpha[coarse] = resize(alpha[fine], coarse_alpha[coarse].shape)
 
 
-def _locate(
-    disc: Disc, size: tuple[int, int], pixel_aspect: float, reach: float, rows: int | None = None
-) -> tuple[Box, Plane]:
-    """The part of a frame's upper rows within `reach` radii of a disc, and its pixels' distances in radii."""
+@pointwise
+def _paint_disc(
+    plane: Field, distance: Field, colours: Range, half_pixel: float, glow_opacity: float, opacity: float
+) -> Field:
+    """`colours` are this plane's values of the glow and of the disc."""
+    body = ramp(distance, 1 + half_pixel, 1 - half_pixel)
+    glow = exp(maximum(distance - 1, 0) / -_ARTWORK.glow_falloff) * ramp(distance, _ARTWORK.glow_reach, 1)
+    cover = opacity * maximum(body, glow * glow_opacity)
+    return plane + cover * (lerp(*colours, body) - plane)
+
+
+@pointwise
+def _open_matte(
+    alpha: Field, distance: Field, luma: Field, gain: float, around: float, opacity: float
+) -> Field:
+    is_open = ramp(around - luma / gain, *_ARTWORK.hidden) * ramp(distance, *_ARTWORK.cleared)
+    return maximum(alpha, opacity * is_open)
+
+
+def _locate(disc: Disc, size: tuple[int, int], pixel_aspect: float) -> tuple[Plane, Plane]:
+    """The distances of a frame's columns and rows from the disc's centre, in radii."""
     height, width = size
     unit = max(height, width * pixel_aspect)
     radius = max(disc.radius, _ARTWORK.smallest) * unit
     across = ((np.arange(width) + 0.5 - width / 2) * pixel_aspect - disc.centre[0] * unit) / radius
-    down = (np.arange(rows or height) + 0.5 - height / 2 - disc.centre[1] * unit) / radius
-    (left, right), (top, bottom) = (
-        np.searchsorted(axis, (-reach, reach)).tolist() for axis in (across, down)
-    )
-    return (left, top, right, bottom), np.hypot(across[left:right], down[top:bottom, None], dtype=np.float32)
+    down = (np.arange(height) + 0.5 - height / 2 - disc.centre[1] * unit) / radius
+    return across.astype(np.float32), down.astype(np.float32)
 
 
 def _find_spots(plane: Plane, rgb: Plane, is_open: NDArray[np.bool_]) -> Iterator[tuple[float, Disc]]:
@@ -195,27 +219,26 @@ def _find_spots(plane: Plane, rgb: Plane, is_open: NDArray[np.bool_]) -> Iterato
     blurs = [gaussian_blur(plane, sigma) for sigma in (*_SHAPE.sigmas_px, 2 * _SHAPE.sigmas_px[-1])]
     for sigma, fine, wide in zip(_SHAPE.sigmas_px, blurs, blurs[1:], strict=False):
         response = np.minimum(fine - wide, plane - wide) * is_open
-        place = cv.minMaxLoc(response)[3]
-        peak = response[place[::-1]]
-        others = cv.circle(response, place, round(_SHAPE.reach * sigma), 0, cv2.FILLED)
-        if others.max() < _SHAPE.rival * peak and (spot := _check_spot(plane, rgb, place, sigma)):
+        middle = cv.minMaxLoc(response)[3]
+        peak = response[middle[::-1]]
+        others = cv.circle(response, middle, round(_SHAPE.reach * sigma), 0, cv2.FILLED)
+        if others.max() < _SHAPE.rival * peak and (spot := _check_spot(plane, rgb, middle, sigma)):
             yield spot
 
 
-def _check_spot(plane: Plane, rgb: Plane, place: tuple[int, int], sigma: float) -> tuple[float, Disc] | None:
+def _check_spot(plane: Plane, rgb: Plane, middle: tuple[int, int], sigma: float) -> tuple[float, Disc] | None:
     angles = np.linspace(0, math.tau, _SHAPE.rays, endpoint=False)
     directions = np.array([np.cos(angles), np.sin(angles)])
     lengths = np.linspace(0, _SHAPE.reach * sigma, _SHAPE.steps)
-    x, y = (np.array(place)[:, None, None] + directions[..., None] * lengths).astype(np.float32)
-    profiles, colours = (
-        cv.remap(one, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for one in (plane, rgb)
-    )
+    x, y = (np.array(middle)[:, None, None] + directions[..., None] * lengths).astype(np.float32)
+    profiles = cv.remap(plane, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     outer = np.s_[:, -_SHAPE.steps // 4 :]
     ends = np.median(profiles[outer], 1)
     falls = profiles[0, 0] - ends
     contrast = float(np.median(falls))
     if falls.min() < _SHAPE.moon_contrast:
         return None
+    colours = cv.remap(rgb, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     excess = (profiles - ends[:, None]) / falls[:, None]
     edges = (excess < 0.5).argmax(1)
     radii = lengths[edges]
@@ -238,7 +261,7 @@ def _check_spot(plane: Plane, rgb: Plane, place: tuple[int, int], sigma: float) 
         rim = np.median(colours[range(_SHAPE.rays), edges], 0)
         glow = lerp(rim @ LUMA, rim, _ARTWORK.vividness).clip(0, 1)
     disc = Disc(
-        centre=image_points((place + shift)[:, None], plane.shape),
+        centre=image_points((middle + shift)[:, None], plane.shape),
         radius=float(radius) / max(plane.shape),
         colour=colour,
         glow=glow,

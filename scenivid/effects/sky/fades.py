@@ -76,7 +76,7 @@ class Fade:
         """The factor by which the frame is dimmed."""
         if self.levels[-1] < _BLACK:
             return 1.0
-        return float(np.interp(np.max(self.levels / self.lit), *_SHOWN_GAINS))
+        return float(np.interp(_measure_gain(self.levels, self.lit), *_SHOWN_GAINS))
 
     @property
     def is_unsettled(self) -> bool:
@@ -97,7 +97,7 @@ class Fade:
             luma, *chroma = (resize(plane, source.size) for plane in (self.ending.luma, *self.ending.chroma))
             return replace(lit, source=Canvas(luma, np.stack(chroma), self.ending.matrix))
         # A tracker takes what is left of a change of brightness for motion, so here the gain is exact.
-        gain = np.max(self.levels / self.lit)
+        gain = _measure_gain(self.levels, self.lit)
         if self.levels[-1] >= _BLACK and (self.gain < 1 or (gain < 1 and abs(self.speed) > max(_SPEEDS))):
             return replace(lit, source=Canvas(source.luma / gain, source.chroma / gain, source.matrix))
         return lit
@@ -118,7 +118,7 @@ def follow_fade(before: Fade | None, scene: Scene, elapsed_s: float, later: Late
     if before is None:
         return _begin(scene, levels, later, after_black=False)
     had_faded_out = before.levels[-1] < _BLACK or (
-        np.max(before.levels / before.lit) < _GONE and before.speed < 0
+        _measure_gain(before.levels, before.lit) < _GONE and before.speed < 0
     )
     if had_faded_out and levels[-1] > max(before.levels[-1], _BLACK):
         return _begin(scene, levels, later, after_black=True)
@@ -127,7 +127,7 @@ def follow_fade(before: Fade | None, scene: Scene, elapsed_s: float, later: Late
     speed = lerp(before.speed, step / elapsed_s, approach_share(elapsed_s, _SPEED_S))
     steadiness = ramp(abs(speed), *_SPEEDS)
     first = None if steadiness else before.first
-    is_faint = np.max(levels / lit) < _FAINT
+    is_faint = _measure_gain(levels, lit) < _FAINT
     is_lingering = before.is_relit and bool(handover.content or handover.light or not steadiness)
     is_relit = bool(is_faint or is_lingering)
     share = 1.0 if handover.content and not is_relit else steadiness * approach_share(elapsed_s, _ADAPT_S)
@@ -161,6 +161,10 @@ def _look_ahead(time_s: Fraction, levels: Plane, later: LaterFrames) -> tuple[Pl
                     break
                 since_s, earlier = time_s, levels
     return levels, ending
+
+
+def _measure_gain(levels: Plane, lit: Plane) -> float:
+    return float(np.max(levels / lit))
 
 
 def _has_brightened(before: Plane, now: Plane) -> bool:

@@ -13,10 +13,11 @@ from scenivid.effects.sky.palettes import SkyPalette
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import wide_blur
+from scenivid.imaging.placement import to_host
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import halve, resize_linear
+from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 
 SIDE = 192
@@ -72,12 +73,10 @@ def skylight(scene: Scene, matte: SkyMatte, sky: Canvas, dullness: float) -> Sky
     """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
     height, width = size = working_size(*scene.display_size, SIDE)
     rows = max(1, round(sky.size[0] * height / scene.source.size[0]))
-    # The wide blurs below remove the aliasing of linear sampling.
     alpha = np.zeros(size, np.float32)
-    alpha[:rows] = resize_linear(halve(matte.alphas[1]), (rows, width))
-    luma, *chroma = (resize_linear(plane, (rows, width)) for plane in (sky.luma, *sky.chroma))
+    alpha[:rows] = to_host(resize(matte.alphas[1], (rows, width)))
     colour = np.zeros((*size, 3), np.float32)
-    colour[:rows] = Canvas(luma, np.stack(chroma), sky.matrix).read()
+    colour[:rows] = sky.read(size=(rows, width))
     colour *= _as_rgb(alpha)
     mean = np.array(cv.sumElems(colour)[:3], np.float32) / max(float(alpha.sum()), 1e-3)
     reach = max(size) * _HAZE.colour_reach

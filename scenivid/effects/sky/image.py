@@ -14,9 +14,13 @@ from scenivid.effects.sky.pose import FLAT
 from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.fields import Field
+from scenivid.imaging.placement import evaluate, place
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.tensors import array_module, sample_texture
 from scenivid.pixels import Bitmap
 from scenivid.video.reading.images.profiles import read_profile, to_srgb
 from scenivid.video.reading.images.stills import decode_image
@@ -76,7 +80,7 @@ class ImageSky:
                 raise InputError(f"the sky {path} is partly transparent; flatten it onto a background")
             rgb += (1 - image[..., 3:]) * (rgb.mean(axis=(0, 1)) - rgb)
         self._image: Bitmap = cv.convertScaleAbs(rgb, alpha=255)
-        self._fitted = self._image
+        self._fitted: Plane | None = None
         self.hour = hour_of(resize(rgb, _THUMBNAIL).reshape(-1, 3), _NEUTRAL_GROUND)
         """The time of day that the image shows, for the light on the ground."""
 
@@ -97,20 +101,42 @@ class ImageSky:
         width = _OVERSCAN * max(layout.width, above * aspect)
         texels = min(round(width * view.density), self._image.shape[1])
         size = max(1, round(texels / aspect)), texels
-        if (fitted := self._fitted).shape[:2] != size:
-            fitted = self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
-        across = _wrap(view, width)
+        if (fitted := self._fitted) is None or fitted.shape[:2] != size:
+            fitted = self._fitted = place(
+                cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA), like.luma
+            )
         down = 1 + (view.down - _BELOW_HORIZON) * aspect / width
         rows = np.minimum(down * size[0] - 0.5, size[0] - 1)
-        places = view.spread(across * size[1] - 0.5), view.spread(rows)
-        rgb = cv.remap(fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
+        x, y = (view.spread(grid, like.luma) for grid in (_wrap(view, width) * size[1] - 0.5, rows))
+        if like.is_on_host:
+            rgb = cv.split(
+                cv.remap(fitted, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype(np.float32)
+            )
+        else:
+            rgb = sample_texture(fitted, x, y, "reflection")
         edge_rows = int(len(self._image) * _EDGE)
-        for fade, edge in (_OVERHEAD, self._image[:edge_rows]), (_BENEATH, self._image[-edge_rows:]):
-            if (share := smoothstep(down, *fade)).any():
-                rgb += view.spread(share)[..., None] * (np.array(cv.mean(edge)[:3], np.float32) - rgb)
-        luma, *chroma = cv.split(cv.transform(rgb, like.from_rgb / 255))
+        fades = tuple(
+            (view.spread(smoothstep(down, *fade), like.luma), cv.mean(edge)[:3])
+            for fade, edge in ((_OVERHEAD, self._image[:edge_rows]), (_BENEATH, self._image[-edge_rows:]))
+        )
+        luma, *chroma = evaluate(_convert, *rgb, fades, tuple(map(tuple, like.from_rgb / 255)))
         half = view.size[0] // like.step, view.size[1] // like.step
-        return Canvas(luma, np.stack([resize(plane, half) for plane in chroma]), like.matrix)
+        return Canvas(luma, array_module(luma).stack([resize(plane, half) for plane in chroma]), like.matrix)
+
+
+@pointwise
+def _convert(
+    red: Field,
+    green: Field,
+    blue: Field,
+    fades: tuple[tuple[Field, tuple[float, ...]], ...],
+    matrix: tuple[tuple[float, ...], ...],
+) -> Field:
+    """Fade the channels by each share to its colour, and multiply them by a matrix."""
+    rgb = [red, green, blue]
+    for share, colour in fades:
+        rgb = [lerp(plane, level, share) for plane, level in zip(rgb, colour, strict=True)]
+    return stack(*(row[0] * rgb[0] + row[1] * rgb[1] + row[2] * rgb[2] for row in matrix))
 
 
 def _wrap(view: SkyView, width: float) -> Plane:

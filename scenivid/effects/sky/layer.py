@@ -320,7 +320,7 @@ class Sky:
         if shot.disc and isinstance(self._backdrop, PaintedSky):
             draw_disc(sky, matte, shot.disc, scene, shot.fade.gain)
         if brightness < 1:
-            sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
+            sky = Canvas(sky.luma * float(brightness), sky.chroma * float(brightness), sky.matrix)
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
         matte.unmix(result)
         if is_auto:

@@ -9,11 +9,12 @@ import numpy as np
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import SAMPLES, value_of
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import blend, masked_mean, square_kernel, wide_blur
+from scenivid.imaging.fields import Field
+from scenivid.imaging.filters import masked_mean, square_kernel, wide_blur
+from scenivid.imaging.placement import evaluate, mix, update
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.pointwise import Range
+from scenivid.imaging.pointwise import Range, clip, lerp, minimum, pointwise
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import resize
 
 
 @dataclass(frozen=True)
@@ -88,10 +89,17 @@ def find_lights(scene: Scene, sky: Plane, midtone: float) -> Lights | None:
 
 def add_lights(scene: Scene, lights: Lights) -> None:
     """Add what the source has beyond its sky's luma, in the screen blend mode."""
-    dark = resize(lights.sky_luma, scene.source.size)
-    excess = np.clip((scene.source.luma - dark) / (_HALO.white - dark), 0, 1)
-    glow = resize(lights.weight, scene.source.size) * excess
-    scene.result.luma[:] += (1 - scene.result.luma) * glow
-    colour_share = np.minimum(_HALO.colour_gain * glow, 1)
+    glow = evaluate(_glow, scene.source.luma, lights.sky_luma, lights.weight)
+    update(mix, scene.result.luma, 1.0, glow)
     for plane, filmed in zip(scene.result.chroma, scene.source.chroma, strict=True):
-        plane[:] = blend(plane, filmed, colour_share)
+        update(_colour_light, plane, filmed, glow)
+
+
+@pointwise
+def _glow(luma: Field, sky_luma: Field, weight: Field) -> Field:
+    return weight * clip((luma - sky_luma) / (_HALO.white - sky_luma))
+
+
+@pointwise
+def _colour_light(chroma: Field, filmed: Field, glow: Field) -> Field:
+    return lerp(chroma, filmed, minimum(_HALO.colour_gain * glow, 1.0))

@@ -9,30 +9,32 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from functools import cached_property, reduce
 
 import cv2
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.key import CHROMA_WEIGHT, find_key
+from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
 from scenivid.effects.sky.titles import keep_titles
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import square_kernel, to_uint8
+from scenivid.imaging.placement import evaluate, mix, to_host, update
 from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.imaging.pointwise import clip, maximum, minimum, pointwise
+from scenivid.imaging.pointwise import Range, clip, convolve, lerp, maximum, minimum, pointwise, where_less
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
-from scenivid.imaging.rows import resized_row, resizer
-from scenivid.jit.kernels import clamp, kernel, lerp
+from scenivid.imaging.tensors import array_module
+from scenivid.jit.kernels import kernel
 
 _POSSIBLE = 0.35
 """Probability up to which the rows at the bottom of a frame aren't analysed."""
 _GROUND_MARGIN = 1 / 20
 """Ground that is analysed below the sky, for its colour and its gaps; a fraction of the long side."""
 _ROW_MULTIPLE = 8
-"""The analysed rows are rounded up to this, so that they can be halved quickly."""
+"""Bands of rows are rounded up to this, so that they can be halved quickly."""
 _LINE_RADIUS = 1 / 320
 """Half the width of the heaviest line that styles draw, as a fraction of the long side."""
 _LINE_RADIUS_PX = 3
@@ -51,7 +53,10 @@ _SHEER_DISTANCE = (0.3, 0.08)
 """Colour distances from the old sky over which the foreground comes to count as a mix with it."""
 _SHEER_PROBABILITY = (0.03, 0.4)
 """The same for the probability of sky. The segmenter doubts twigs, but rules out a pale wall."""
-_CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
+_OPEN_LINES = 0.5
+"""Share of the line threshold below which open sky needs no look at full size. Reducing weakens a line."""
+_OPEN_MARGIN = 3
+"""Rows of the reduced frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,7 +64,7 @@ class SkyMatte:
     """The sky in the upper rows of a frame; the rows below have none."""
 
     alphas: tuple[Plane, Plane]
-    """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
+    """1 for sky, for luma and for chroma: [rows, W] and [rows / step, W / step], on the frame's device."""
     colour: Plane
     """The stylized sky as Y, Cb and Cr, continued over the whole frame, [3, h, w]."""
     drawn: Plane
@@ -70,10 +75,12 @@ class SkyMatte:
 
         It is solved from: result = alpha * sky + (1 - alpha) * foreground.
         """
-        fine, coarse = self.alphas
-        _unmix(result.luma, fine, self.colour[:1], 0.0, 1.0)
-        for plane, sky in zip(result.chroma, self.colour[1:], strict=True):
-            _unmix(plane, coarse, sky[None], -_MAX_CHROMA, _MAX_CHROMA)
+        limits = (0.0, 1.0), (-_MAX_CHROMA, _MAX_CHROMA), (-_MAX_CHROMA, _MAX_CHROMA)
+        skies = self.colour[:, self._small_edge(result)]
+        for plane, alpha, sky, limit in zip(
+            self._crop(result), self._edge_alphas, skies, limits, strict=True
+        ):
+            update(_unmix, plane, alpha, sky, limit)
 
     def show_through(self, result: Canvas, sky: Canvas, probability: Plane) -> None:
         """Change what is left of the old sky as the open sky changes, so that twigs stand in no halo.
@@ -82,35 +89,52 @@ class SkyMatte:
             sky: as for `insert`.
             probability: that of sky in the whole frame, [h, w].
         """
-        coarse = self.alphas[1]
-        edge = np.flatnonzero(coarse.min(axis=1) < 1 - _INVISIBLE)
-        if not len(edge):
-            return
-        # The new sky covers the rows above in full.
-        scale = len(probability) / result.chroma.shape[1]
-        top = int(edge[0] * scale)
-        small = np.s_[top : max(top + 1, round(len(coarse) * scale))]
-        band = RowBand(min(round(top / scale), int(edge[0])), len(coarse), len(coarse))
-        new = [band.crop(plane)[None] for plane in (sky.luma, *sky.chroma)]
-        planes = [band.crop(result.luma[: sky.size[0]]), *band.crop(result.chroma[:, : len(coarse)])]
-        old = tuple(self.colour[:, None, small])
-        left = tuple(resize(plane, old[0].shape[1:])[None] for plane in planes)
-        sheer = _sheerness(left, old, probability[None, small])
+        small = self._small_edge(result)
+        planes = self._crop(result)
+        old = tuple(self.colour[:, small])
+        left = tuple(to_host(resize(plane, old[0].shape)) for plane in planes)
+        sheer = evaluate(_sheerness, probability[small], left, old)
         # Twigs keep their contrast in luma, but their tint is mostly the old sky's.
-        for plane, before, after in zip(planes, (old[0], *left[1:]), new, strict=True):
-            plane[:] = _shift(plane[None], before, after, sheer)[0]
+        for plane, before, after in zip(planes, (old[0], *left[1:]), self._crop(sky), strict=True):
+            update(_shift, plane, before, after, sheer)
 
     def insert(self, result: Canvas, sky: Canvas) -> None:
         """Blend in a sky that covers the matte's rows."""
+        assert sky.size == self.alphas[0].shape and sky.step == result.step
+        top = self._edge.start
+        result.luma[: top * sky.step] = sky.luma[: top * sky.step]
+        result.chroma[:, :top] = sky.chroma[:, :top]
+        for plane, new, alpha in zip(self._crop(result), self._crop(sky), self._edge_alphas, strict=True):
+            update(mix, plane, new, alpha)
+
+    @cached_property
+    def _edge(self) -> RowBand:
+        """The rows of the matte from its first foreground on, and at least the last ones."""
+        coarse = self.alphas[1]
+        lowest = to_host(array_module(coarse).amin(coarse, 1))
+        count = len(lowest)
+        first = min(np.flatnonzero(lowest < 1 - _INVISIBLE), default=count - 1)
+        return RowBand(max(count - _round_up(count - int(first)), 0), count, count)
+
+    @property
+    def _edge_alphas(self) -> list[Plane]:
+        fine, coarse = map(self._edge.crop, self.alphas)
+        return [fine, coarse, coarse]
+
+    def _crop(self, canvas: Canvas) -> list[Plane]:
+        """The edge's rows of Y, Cb and Cr."""
         fine, coarse = self.alphas
-        assert sky.size == fine.shape and sky.step == result.step
-        _insert(result.luma, sky.luma, fine)
-        for plane, new in zip(result.chroma, sky.chroma, strict=True):
-            _insert(plane, new, coarse)
+        return [self._edge.crop(canvas.luma[: len(fine)]), *self._edge.crop(canvas.chroma[:, : len(coarse)])]
+
+    def _small_edge(self, result: Canvas) -> slice:
+        """The nearest rows in the reduced frame."""
+        scale = len(self.drawn) / result.chroma.shape[1]
+        top = min(round(self._edge.start * scale), len(self.drawn) - 1)
+        return slice(top, max(top + 1, round(self._edge.stop * scale)))
 
 
 @pointwise
-def _sheerness(drawn: tuple[Field, ...], sky: tuple[Field, ...], probability: Field) -> Field:
+def _sheerness(probability: Field, drawn: tuple[Field, ...], sky: tuple[Field, ...]) -> Field:
     """1 where the drawing is mostly a mix with the old sky. Both are Y, Cb and Cr."""
     distance = sum(abs(one - other) for one, other in zip(drawn, sky, strict=True))
     return smoothstep(probability, *_SHEER_PROBABILITY) * smoothstep(distance, *_SHEER_DISTANCE)
@@ -121,29 +145,10 @@ def _shift(plane: Field, before: Field, after: Field, share: Field) -> Field:
     return plane + share * (after - before)
 
 
-@kernel
-def _unmix(plane: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
-    skies = resizer(behind, len(plane), plane.shape[1])
-    for y in range(len(alpha)):
-        mixed = 0
-        for x in range(alpha.shape[1]):
-            mixed |= (alpha[y, x] > 0.0) & (alpha[y, x] < 1.0 - _INVISIBLE)
-        if not mixed:
-            continue
-        sky = resized_row(skies, y)[0]
-        row = plane[y]
-        for x in range(alpha.shape[1]):
-            share = alpha[y, x]
-            own = clamp((row[x] - share * sky[x]) / max(1.0 - share, _INVISIBLE), low, high)
-            row[x] = lerp(row[x], own, min(_UNMIX_GAIN * share, 1.0) if share < 1.0 - _INVISIBLE else 0.0)
-
-
-@kernel
-def _insert(plane: Plane, sky: Plane, alpha: Plane) -> None:
-    for y in range(len(alpha)):
-        row = plane[y]
-        for x in range(alpha.shape[1]):
-            row[x] = lerp(row[x], sky[y, x], alpha[y, x])
+@pointwise
+def _unmix(plane: Field, alpha: Field, sky: Field, limits: Range) -> Field:
+    own = clip((plane - alpha * sky) / maximum(1 - alpha, _INVISIBLE), *limits)
+    return lerp(plane, own, where_less(alpha, 1 - _INVISIBLE, minimum(_UNMIX_GAIN * alpha, 1), 0.0))
 
 
 def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
@@ -166,17 +171,17 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     line_radius = max(_LINE_RADIUS_PX, max(result.size) * _LINE_RADIUS)
     without_lines = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square_kernel(line_radius))
     filmed = to_uint8(scene.source.luma[:covered])
-    cell = math.ceil(height / small_height)
 
     def find_wires() -> Plane:
         without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square_kernel(line_radius / 2))
-        return _darkest_lines(filmed, without_wires, cell, (analysed, small_width))
+        return _darkest_lines(filmed, without_wires, analysed, small_width)
 
     drawn = result.read(size=(small_height, small_width))
+    lines = _darkest_lines(levels[:covered], without_lines[:covered], analysed, small_width)
     key = find_key(
         filmed=scene.small[:analysed],
         drawn=drawn[:analysed],
-        lines=_darkest_lines(levels[:covered], without_lines[:covered], cell, (analysed, small_width)),
+        lines=lines,
         wires=find_wires,
         sky=probability[:analysed],
         side=max(probability.shape),
@@ -190,15 +195,36 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     chroma_rows = reached * height // small_height // result.step
     rows = chroma_rows * result.step
     colour = _extend(key.colour, small_height)
-    sky_luma, *sky_chroma = band.crop(colour)[:, None]
-    tint = _tint(*band.crop(result.chroma)[:, None], *sky_chroma)[0]
-    tint = cv.erode(tint, _CROSS)  # codecs smear chroma into the sky, which would leave a fringe
-    bounds = [key.opaque_from, key.slope, key.least, key.most, key.line_threshold]
-    fields = _extend(bounds, band.rows(small_height).stop)[:, None]
-    inputs = band.crop(result.luma)[None], without_lines[None].astype(np.float32), tint[None]
-    alpha = np.asarray(_alpha(*inputs, sky_luma, *fields))[0, :rows]
-    keep_titles(alpha, scene.source, filmed[:rows])
-    return SkyMatte((alpha, resize(alpha, (chroma_rows, tint.shape[1]))), colour, drawn)
+    edge = RowBand(_count_open_rows(key, lines[:reached]) * blocks // small_height, band.stop, blocks)
+    top = edge.rows(height).start
+    alpha = array_module(result.luma).ones_like(result.luma[:rows])
+    alpha[top:] = _cut_edge(result, without_lines[top:], key, colour, edge)[: rows - top]
+    coarse_size = chroma_rows, result.chroma.shape[2]
+    coarse = resize(alpha, coarse_size)
+    if keep_titles(alpha, coarse, scene.source, filmed[:rows]):
+        coarse = resize(alpha, coarse_size)
+    return SkyMatte((alpha, coarse), colour, drawn)
+
+
+def _count_open_rows(key: SkyKey, lines: Plane) -> int:
+    """The rows at the top that the key alone shows to be all sky, less a margin for its interpolation."""
+    rows = np.s_[: len(lines)]
+    is_open = (np.minimum(key.least, key.most)[rows] >= 1) & (lines < _OPEN_LINES * key.line_threshold[rows])
+    return max(int(min(np.flatnonzero(~is_open.all(axis=1)), default=len(lines))) - _OPEN_MARGIN, 0)
+
+
+def _cut_edge(result: Canvas, without_lines: Grey, key: SkyKey, colour: Plane, edge: RowBand) -> Plane:
+    """The matte in some rows, at full resolution."""
+    sky_luma, *sky_chroma = edge.crop(colour)
+    tint = evaluate(_tint, *edge.crop(result.chroma), *sky_chroma)
+    # Codecs smear chroma into the sky, which would leave a fringe.
+    tint = evaluate(_erode, tint)
+    bounds = _extend([key.opaque_from, key.slope, key.least, key.most, key.line_threshold], colour.shape[1])
+    return evaluate(_alpha, edge.crop(result.luma), without_lines, tint, sky_luma, *edge.crop(bounds))
+
+
+def _round_up(rows: int) -> int:
+    return math.ceil(rows / _ROW_MULTIPLE) * _ROW_MULTIPLE
 
 
 def _analysed_rows(probability: Plane) -> int:
@@ -206,14 +232,27 @@ def _analysed_rows(probability: Plane) -> int:
     if not len(found):
         return 0
     needed = int(found[-1]) + int(max(probability.shape) * _GROUND_MARGIN)
-    return min(len(probability), math.ceil(needed / _ROW_MULTIPLE) * _ROW_MULTIPLE)
+    return min(len(probability), _round_up(needed))
 
 
-def _darkest_lines(levels: Grey, without_lines: Grey, cell: int, size: tuple[int, int]) -> Plane:
-    """The largest relative darkness in each square of `cell` pixels, at a reduced height and width."""
-    darkness = cv.divide(without_lines - levels, cv.add(without_lines, _FLARE), scale=255)
-    darkest = cv.dilate(darkness, np.ones((cell, cell)))
-    return np.asarray(cv.resize(darkest, size[::-1]) / np.float32(255))
+@kernel
+def _darkest_lines(levels: Grey, without_lines: Grey, height: int, width: int) -> Plane:
+    """The largest relative darkness in the area of each pixel of a reduced frame."""
+    rows, columns = levels.shape
+    darkest = np.zeros((height, width), np.float32)
+    in_columns = np.empty(columns, np.float32)
+    borders = np.arange(width + 1) * columns // width
+    for y in range(height):
+        in_columns[:] = 0.0
+        for row in range(y * rows // height, max((y + 1) * rows // height, y * rows // height + 1)):
+            for x in range(columns):
+                around = np.float32(without_lines[row, x])
+                darkness = (around - np.float32(levels[row, x])) / min(around + _FLARE, 255.0)
+                in_columns[x] = max(in_columns[x], darkness)
+        for x in range(width):
+            for column in range(np.uintp(borders[x]), np.uintp(max(borders[x + 1], borders[x] + 1))):
+                darkest[y, x] = max(darkest[y, x], in_columns[column])
+    return darkest
 
 
 def _extend(planes: Plane | list[Plane], height: int) -> Plane:
@@ -230,6 +269,14 @@ def _extend(planes: Plane | list[Plane], height: int) -> Plane:
 def _tint(blue: Field, red: Field, sky_blue: Field, sky_red: Field) -> Field:
     """The distance of the chroma from the sky's."""
     return CHROMA_WEIGHT * (abs(blue - sky_blue) + abs(red - sky_red))
+
+
+@pointwise
+def _erode(plane: Field) -> Field:
+    """The least of each pixel and its four neighbours."""
+    sides = (1.0, 0.0, 0.0), (0.0, 0.0, 1.0)
+    neighbours = [convolve(plane, *taps) for side in sides for taps in ((side, (1.0,)), ((1.0,), side))]
+    return reduce(minimum, neighbours, plane)
 
 
 @pointwise

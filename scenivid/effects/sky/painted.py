@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 import threading
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
@@ -15,16 +15,18 @@ from scenivid.effects.sky.mood import Mood
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at, sample_ramp
 from scenivid.effects.sky.plates import TILE, Plate, Window, window_of
 from scenivid.effects.sky.sprites import paint_cloud
-from scenivid.effects.sky.stars import paint_stars, twinkle
+from scenivid.effects.sky.stars import STAR_GAIN, paint_stars, twinkle
 from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.pointwise import Range
+from scenivid.imaging.fields import Field
+from scenivid.imaging.filters import to_uint8
+from scenivid.imaging.placement import evaluate, place
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.pointwise import Range, maximum, minimum, pointwise, stack
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import lerp
 
-Texture = NDArray[np.uint8]
-_LEVEL = np.float32(1 / 255)
+_LEVEL = 1 / 255
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
 _MOST_TEXELS = 2_000_000
@@ -67,7 +69,7 @@ class PaintedSky:
     """Renders the procedural sky. It caches plates, but its result depends only on its arguments."""
 
     def __init__(self) -> None:
-        self._sprites: dict[str, dict[tuple[Cloud, float, float], tuple[Texture, Texture]]] = {}
+        self._sprites: dict[str, dict[tuple[Cloud, float, float], tuple[Grey, Grey]]] = {}
         self._plates: dict[str, tuple[_PlateKey, Plate]] = {}
         self._painting = threading.Lock()
 
@@ -96,49 +98,46 @@ class PaintedSky:
         if mood is not None:
             remaining = np.linspace(1, 1e-3, len(palette.air), dtype=np.float32)
             palette = mood.recolour(palette, -np.log(remaining) * lerp(*_AIR.haze_height, layout.blueness))
-        ramp = np.ascontiguousarray(cv.transform(palette.cloud[None], like.from_rgb)[0].T)
+        ramps = tuple(map(tuple, cv.transform(palette.cloud[None], like.from_rgb)[0].T.tolist()))
         # The air and the high clouds have no detail that needs the full resolution.
         step = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
         air = cv.split(cv.transform(_air(layout, palette, view), like.from_rgb))
-        planes = np.stack([view.spread(plane, step) for plane in air])
-        far = Canvas(planes[0], planes[1:], like.matrix)
-        high = _drift(view, "high", blown_s)
-        self._plate(layout, "high", high, step).draw_clouds(far, high, ramp)
-
-        chroma = far.chroma if step == like.step else np.stack([resize(one, view.size) for one in far.chroma])
-        sky = Canvas(resize(far.luma, view.size), chroma, like.matrix)
+        tone, alpha = self._sample(layout, "high", _drift(view, "high", blown_s), like, step)
+        behind = tuple(view.spread(plane, like.luma, step) for plane in air)
+        luma, *chroma = evaluate(_add_clouds, alpha, tone, behind, ramps)
         if palette.stars > 0:
-            stars, crescent = self._plate(layout, "stars", view).sample(view)
-            stars *= view.spread(twinkle(view, drift_s) * palette.stars)
-            sky.luma[:] += (1 - sky.luma) * np.minimum(
-                stars + crescent * (moon * hours[HOURS.index("night")]), 1
-            )
-        low = _drift(view, "low", blown_s)
-        self._plate(layout, "low", low).draw_clouds(sky, low, ramp)
-        return sky
+            stars, crescent = self._sample(layout, "stars", view, like)
+            starlight = view.spread(twinkle(view, drift_s) * palette.stars * STAR_GAIN, like.luma)
+            moonlight = moon * hours[HOURS.index("night")] * STAR_GAIN
+            luma = evaluate(_add_stars, stars, starlight, crescent, moonlight, luma)
+        tone, alpha = self._sample(layout, "low", _drift(view, "low", blown_s), like)
+        luma = evaluate(_add_clouds, alpha, tone, (luma,), ramps[:1])
+        tone, alpha = (
+            resize(plane, tuple(side // like.step for side in view.size)) for plane in (tone, alpha)
+        )
+        return Canvas(luma, evaluate(_add_clouds, alpha, tone, tuple(chroma), ramps[1:]), like.matrix)
 
-    def _plate(self, layout: SkyLayout, layer: str, view: SkyView, step: int = 1) -> Plate:
-        """A layer's plate for every `step`-th pixel of the view. It is painted unless the last one serves."""
+    def _sample(self, layout: SkyLayout, layer: str, view: SkyView, like: Canvas, step: int = 1) -> Plane:
+        """Sample a layer at every `step`-th pixel of the view. It is painted unless its last plate serves."""
         density = view.density
         key = _PlateKey(layout, layer, density / step, view.pose.turn, 2 * max(1, round(density / view.unit)))
         window = window_of(view, key.density)
         with self._painting:
             last_key, plate = self._plates.get(layer, (None, None))
-            if plate is not None and last_key == key:
-                if plate.covers(window):
-                    return plate
-                window = _with_margin(window, key.density)
-            if layer == "stars":
-                planes = paint_stars(layout, window, key.density, key.turn)
-            else:
-                planes = self._clouds(key, window)
-            plate = Plate(window, key.density, cv.merge(planes))
-            self._plates[layer] = key, plate
-            return plate
+            if plate is None or last_key != key or not plate.covers(window):
+                if last_key == key:
+                    window = _with_margin(window, key.density)
+                if layer == "stars":
+                    planes = paint_stars(layout, window, key.density, key.turn)
+                else:
+                    planes = self._clouds(key, window)
+                plate = Plate(window, key.density, place(cv.merge(planes), like.luma))
+                self._plates[layer] = key, plate
+        return plate.sample(view, step)
 
-    def _clouds(self, key: _PlateKey, window: Window) -> list[Plane]:
+    def _clouds(self, key: _PlateKey, window: Window) -> list[Grey]:
         left, top, right, bottom = window
-        planes = np.zeros((2, bottom - top, right - left), np.float32)
+        planes = np.zeros((2, bottom - top, right - left), np.uint8)
         sprites = {}
         cached = self._sprites.get(key.layer, {})
         bounds = left / key.density, top / key.density, right / key.density, bottom / key.density
@@ -151,12 +150,33 @@ class PaintedSky:
             y0 = max(y, top)
             y1 = min(y + len(tone), bottom)
             if x0 < x1 and y0 < y1:
-                light, alpha = (part[y0 - y : y1 - y, x0 - x : x1 - x] * _LEVEL for part in (tone, opacity))
+                light, alpha = (part[y0 - y : y1 - y, x0 - x : x1 - x] for part in (tone, opacity))
                 region = planes[:, y0 - top : y1 - top, x0 - left : x1 - left]
-                for plane, value in zip(region, (light, 1), strict=True):
-                    plane += (value - plane) * alpha
+                for plane, value in zip(region, (light, alpha), strict=True):
+                    plane[:] = cv.add(cv.multiply(plane, ~alpha, scale=_LEVEL), value)
         self._sprites[key.layer] = sprites
         return list(planes)
+
+
+@pointwise
+def _add_clouds(
+    alpha: Field, tone: Field, planes: tuple[Field, ...], ramps: tuple[tuple[float, ...], ...]
+) -> Field:
+    """Composite a premultiplied tone over each plane, in the colours of that plane's evenly spaced stops."""
+    results = []
+    for plane, stops in zip(planes, ramps, strict=True):
+        result = plane + alpha * (stops[0] - plane)
+        for index, (start, end) in enumerate(pairwise(stops)):
+            result = result + (end - start) * minimum(
+                maximum((len(stops) - 1) * tone - index * alpha, 0), alpha
+            )
+        results.append(result)
+    return stack(*results)
+
+
+@pointwise
+def _add_stars(stars: Field, starlight: Field, moon: Field, moonlight: float, luma: Field) -> Field:
+    return luma + (1 - luma) * minimum(stars * starlight + moon * moonlight, 1)
 
 
 def _drift(view: SkyView, layer: str, seconds: float) -> SkyView:
@@ -169,13 +189,13 @@ def _with_margin(window: Window, density: float) -> Window:
     return left - tiles * TILE, top - tiles * TILE, right + tiles * TILE, bottom + tiles // 2 * TILE
 
 
-def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Texture, Texture]:
-    """Tone and opacity, with sides that are multiples of `grain`."""
+def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Grey, Grey]:
+    """The premultiplied tone and the opacity, with sides that are multiples of `grain`."""
     left, top, right, bottom = cloud.bounds
     rows, columns = (grain * max(1, round(side * density / grain)) for side in (bottom - top, right - left))
     scale = min(1.0, math.sqrt(_MOST_TEXELS / (rows * columns)))
-    planes = paint_cloud(cloud, (math.ceil(scale * rows), math.ceil(scale * columns)), sun)
-    tone, alpha = (cv.resize(cv.convertScaleAbs(plane, alpha=255), (columns, rows)) for plane in planes)
+    tone, alpha = paint_cloud(cloud, (math.ceil(scale * rows), math.ceil(scale * columns)), sun)
+    tone, alpha = (cv.resize(to_uint8(plane), (columns, rows)) for plane in (tone * alpha, alpha))
     return tone, alpha
 
 

@@ -11,7 +11,9 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Range
+from scenivid.jit.kernels import clamp, kernel
 
 Values = NDArray[np.float64]
 Spheres = NDArray[np.float64]
@@ -190,7 +192,7 @@ def grow_puffs(rng: np.random.Generator, lobes: Spheres, sun: float, unit: float
     """The lobes with their puffs, and each one's light, about -1 to 1. `unit` is pixels per cloud width."""
     parents = lobes
     facing = np.zeros(len(lobes))
-    ambient = _daylight(lobes, lobes, sun)
+    ambient, _ = _daylight(lobes, lobes, sun)
     spheres = [lobes]
     lights = [ambient - _LIGHT.crevice]
     for generation in _PUFFS.generations:
@@ -198,10 +200,11 @@ def grow_puffs(rng: np.random.Generator, lobes: Spheres, sun: float, unit: float
         facing = np.repeat(facing, generation.count)
         facing += generation.contrast * (_towards_sun(outward, sun) - _LIGHT.terminator)
         if generation.is_traced:
-            shows = (np.sqrt(_squared_distances(puffs, lobes)) - _radii(lobes)).min(axis=1) > -_radii(puffs)
+            ambient, depths = _daylight(puffs, lobes, sun)
+            shows = depths < _radii(puffs)
             puffs = puffs[shows]
             facing = facing[shows]
-            ambient = _daylight(puffs, lobes, sun)
+            ambient = ambient[shows]
         else:
             ambient = np.repeat(ambient, generation.count)
         spheres.append(puffs)
@@ -244,16 +247,17 @@ def _bud(rng: np.random.Generator, parents: Spheres) -> tuple[Spheres, Values]:
     return np.column_stack([parents[:, :3] + outward * reach, radii]), outward
 
 
-def _daylight(spheres: Spheres, lobes: Spheres, sun: float) -> Values:
-    """Brighter at the top and towards the sun, darker after a long path through the lobes."""
+def _daylight(spheres: Spheres, lobes: Spheres, sun: float) -> tuple[Values, Values]:
+    """Each sphere's light, and its depth within the lobes. A long path through them darkens it."""
     x, y, _, _ = spheres.T
     _, lobe_y, _, lobe_radius = lobes.T
-    along = _towards_sun(lobes, sun) - _towards_sun(spheres, sun)[:, None]
-    half_chord = np.sqrt(np.maximum(lobe_radius**2 - _squared_distances(spheres, lobes) + along**2, 0))
-    path = np.clip(along + half_chord, 0, 2 * half_chord).sum(axis=1)
+    rays, obstacles = (
+        np.vstack([one.T, _towards_sun(one, sun)], dtype=np.float32) for one in (spheres, lobes)
+    )
+    path, depths = _trace(*map(np.ascontiguousarray, (rays, obstacles)))
     height = np.sqrt(np.clip(y / (lobe_y + lobe_radius).max(), 0, 1))
     direct = _LIGHT.direct * np.exp(-path / _LIGHT.free_path)
-    return np.asarray(direct + _LIGHT.top * height + _LIGHT.side * sun * x)
+    return direct + _LIGHT.top * height + _LIGHT.side * sun * x, depths
 
 
 def _balance(light: Values, largest: Spheres, their_light: Values) -> Values:
@@ -272,6 +276,21 @@ def _towards_sun(points: Values, sun: float) -> Values:
     return np.asarray(np.einsum("nk,k->n", points[:, :3], direction / np.linalg.norm(direction)))
 
 
-def _squared_distances(spheres: Spheres, others: Spheres) -> Values:
-    """The squared distances between the spheres' centres, [n, m]."""
-    return np.asarray(sum((spheres[:, axis, None] - others[:, axis]) ** 2 for axis in range(3)))
+@kernel
+def _trace(spheres: Plane, lobes: Plane) -> tuple[Values, Values]:
+    """The length of each sphere's path to the sun within the lobes, and its greatest depth in one.
+
+    Args:
+        spheres, lobes: x, y, z, the radius and the position along the sun's direction, [5, n].
+    """
+    path = np.zeros(spheres.shape[1], np.float32)
+    depths = np.full(spheres.shape[1], -np.inf, np.float32)
+    for lobe in range(lobes.shape[1]):
+        x, y, z, radius, sunwards = lobes[:, lobe]
+        for i in range(len(path)):
+            squared = (spheres[0, i] - x) ** 2 + (spheres[1, i] - y) ** 2 + (spheres[2, i] - z) ** 2
+            along = sunwards - spheres[4, i]
+            half_chord = np.sqrt(max(radius * radius - squared + along * along, 0.0))
+            path[i] += clamp(along + half_chord, 0.0, 2.0 * half_chord)
+            depths[i] = max(depths[i], radius - np.sqrt(squared))
+    return path, depths

@@ -82,7 +82,7 @@ _TWINKLE = _Twinkle()
 _MOON = _Moon()
 _BLUR_PX = 0.5
 """Keeps stars from flickering as they move across pixels."""
-_GAIN = 1.3
+STAR_GAIN = 1.3
 """Makes up for the brightness that the blur takes."""
 _MARGIN_PX = 8
 """More than the radius of any star."""
@@ -92,8 +92,8 @@ _FRACTION_BITS = 4
 
 def paint_stars(
     layout: SkyLayout, window: tuple[int, int, int, int], density: float, turn: int
-) -> list[Plane]:
-    """The brightness of the stars, and that of the moon.
+) -> list[Grey]:
+    """The brightness of the stars, and that of the moon, which `STAR_GAIN` multiplies.
 
     Args:
         window: left, top, right and bottom in texels, of which a canvas unit has `density`.
@@ -111,7 +111,7 @@ def paint_stars(
         if place == 0:
             centre = np.array([column + layout.sun_x, -MOON_HEIGHT * layout.height]) * density - (left, top)
             _draw_moon(moon, centre, _MOON.radius * density)
-    return [cv.GaussianBlur(plane, (0, 0), _BLUR_PX) * np.float32(_GAIN / 255) for plane in (stars, moon)]
+    return [cv.GaussianBlur(plane, (0, 0), _BLUR_PX) for plane in (stars, moon)]
 
 
 def twinkle(view: SkyView, time_s: float) -> Plane:

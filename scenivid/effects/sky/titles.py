@@ -14,6 +14,7 @@ import numpy as np
 from scenivid.effects.sky.letters import Evidence, Pixels, find_letters
 from scenivid.imaging.canvas import Box, Canvas
 from scenivid.imaging.filters import masked_mean, masked_means, square_kernel, to_uint8, wide_blur
+from scenivid.imaging.placement import place, to_host
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
@@ -86,25 +87,35 @@ _ROW_STEP = 4
 """The rows that suffice for a cell's share of sky."""
 
 
-def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
-    """Make titles opaque in `alpha`, the matte of the upper rows of `source`, whose luma is `levels`."""
+def keep_titles(alpha: Plane, coarse: Plane, source: Canvas, levels: Grey) -> bool:
+    """Make titles opaque in `alpha`, the matte of the upper rows of `source`. Returns whether there are any.
+
+    Args:
+        coarse: a reduced copy of the matte, at the size of the result's chroma.
+        levels: the luma of those rows.
+    """
     side = max(source.size)
     step = source.step
     radius = max(side * _CUTTING.edge_radius, 1)
     wider = square_kernel(2 * radius / step)  # codecs blur chroma
     blue, red = (_edges(to_uint8(plane[: len(alpha) // step], offset=128), wider) for plane in source.chroma)
     colour_edges = cv.add(blue, red)
-    sky = (resize(alpha, colour_edges.shape) > _SEARCH.erased_from).view(np.uint8)
+    sky = to_host(resize(coarse, colour_edges.shape) > _SEARCH.erased_from).view(np.uint8)
+    has_titles = False
     erased = _erased_edges(levels, colour_edges, sky, radius)
     for box in _search_boxes(erased, sky, side, step):
         left, top, right, bottom = source.aligned(box)
         part = np.s_[top:bottom, left:right]
         rows, columns = np.s_[top // step : bottom // step, left // step : right // step]
-        luma = source.luma[part].copy()
-        planes = [luma, *(resize(plane, luma.shape) for plane in source.chroma[:, rows, columns])]
+        luma = np.ascontiguousarray(to_host(source.luma[part]))
+        planes = [luma, *(resize(plane, luma.shape) for plane in to_host(source.chroma[:, rows, columns]))]
         in_colour = resize(colour_edges[rows, columns], luma.shape)
         edges = cv.add(_edges(levels[part], square_kernel(radius)), in_colour)
-        alpha[part] *= 1 - _opacity(planes, edges, alpha[part], side)
+        opacity = _opacity(planes, edges, to_host(alpha[part]), side)
+        if opacity.any():
+            alpha[part] *= place(1 - opacity, alpha)
+            has_titles = True
+    return has_titles
 
 
 def _erased_edges(levels: Grey, colour_edges: Grey, sky: Grey, radius: float) -> Grey:
@@ -141,8 +152,8 @@ def _search_boxes(erased: Grey, sky: Grey, side: int, step: int) -> list[Box]:
 def _cell_means(mask: Grey, grid: tuple[int, ...]) -> Plane:
     """Reduce a mask to rows and columns of cells. One call of `cv2.resize` takes several times as long."""
     borders = np.arange(1, grid[0]) * len(mask) // grid[0]
-    bands = [band.sum(axis=0, dtype=np.uint32) / np.float32(len(band)) for band in np.split(mask, borders)]
-    return np.asarray(cv.resize(np.array(bands), grid[::-1], interpolation=cv2.INTER_AREA))
+    bands = [cv.reduce(band, 0, cv2.REDUCE_AVG, dtype=cv2.CV_32F) for band in np.split(mask, borders)]
+    return np.asarray(cv.resize(np.vstack(bands), grid[::-1], interpolation=cv2.INTER_AREA))
 
 
 def _opacity(planes: list[Plane], edges: Grey, sky: Plane, side: int) -> Plane:

@@ -179,11 +179,12 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
         velocity = _FIT.coasting * before.velocity
         return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
     was, are = (image_points(pixels[found].T.astype(float), grey.shape) for pixels in (before.corners, moved))
-    weights = _distance_weights(now, sky)
+    within = _share_of_sky(now, sky, _VOTES.within_reach)
+    weights = _distance_weights(now, sky, within)
     if motion is not None:
         weights *= _skyline_weights(before.corners[found] - now.corners, sky, motion, grey.shape)
     now = _fit_pose(now, was, are, weights)
-    in_clouds = _share_of_sky(now, sky, _VOTES.within_reach) > _VOTES.within_share[0]
+    in_clouds = within > _VOTES.within_share[0]
     if in_clouds.sum() >= _CORNERS.fewest:
         drifts = (are - now.pose.project(before.pose.rays(was)))[0, in_clouds] * np.exp(-now.pose.zoom)
         now = replace(now, drift=float(np.median(drifts)))
@@ -219,12 +220,12 @@ def _track_corners(
     return moved, (there & here).ravel().astype(bool) & inside & returns
 
 
-def _distance_weights(now: Tracking, sky: Plane) -> Points:
+def _distance_weights(now: Tracking, sky: Plane, share_within: Plane) -> Points:
     """How likely each corner is to be far away: it lies in the sky, or next to it and near the horizon."""
     size = now.grey.shape
     pose = now.pose
     beside = smoothstep(_share_of_sky(now, sky, _VOTES.beside_reach), *_VOTES.beside_share)
-    within = smoothstep(_share_of_sky(now, sky, _VOTES.within_reach), *_VOTES.within_share)
+    within = smoothstep(share_within, *_VOTES.within_share)
     points = image_points(now.corners.T.astype(float), size)
     (_, below_horizon), _ = pose.on_canvas(points)
     low = 1 / (1 + (below_horizon / _VOTES.horizon_band) ** 2)

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.effects.sky.pose import CameraPose
+from scenivid.imaging.placement import place
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.resampling import resize_linear
+from scenivid.imaging.resampling import resize
 
 DENSEST = 4096
 """Texels per canvas unit at most; a deeper zoom enlarges the painting."""
@@ -64,8 +63,8 @@ class SkyView:
         most = min(DENSEST, _WIDEST_VIEW * max(self.unit, _SMALL_FRAME_PX) / max(span, 0.01))
         return max(self.unit * 2.0 ** min(octave, math.floor(math.log2(most / self.unit))), _SPARSEST)
 
-    def spread(self, grid: NDArray[Any], step: int = 1) -> Plane:
-        """Interpolate values on the grid at every `step`-th pixel."""
+    def spread(self, grid: Plane, like: Plane, step: int = 1) -> Plane:
+        """Interpolate values on the grid at every `step`-th pixel, on the device of `like`."""
         cell = GRID // step
-        dense = resize_linear(grid, (grid.shape[0] * cell, grid.shape[1] * cell))
+        dense = resize(place(grid, like), (grid.shape[0] * cell, grid.shape[1] * cell))
         return dense[cell : cell + self.size[0] // step, cell : cell + self.size[1] // step]

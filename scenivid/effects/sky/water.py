@@ -10,11 +10,12 @@ import numpy as np
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import masked_means, wide_blur
+from scenivid.imaging.placement import add, to_host, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.regions import region_mean
-from scenivid.imaging.resampling import add_resized, resize
+from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 
@@ -125,7 +126,7 @@ class Mirror:
             _planes(result, size), self.cover * self.cover, max(size) * _REFLECTION.kept_detail
         )
         for plane, new, old in zip(map(band.crop, (result.luma, *result.chroma)), dimmed, own, strict=True):
-            add_resized(plane, _REFLECTION.opacity * cover * (new - band.crop(old)), out=plane)
+            update(add, plane, _REFLECTION.opacity * cover * (new - band.crop(old)))
 
 
 def find_mirror(small: Plane, above: Plane, water: Plane, height: int) -> Mirror | None:
@@ -178,4 +179,4 @@ def _dim(mirrored: Plane, reflectance: float) -> Plane:
 
 
 def _planes(canvas: Canvas, size: tuple[int, ...]) -> list[Plane]:
-    return [resize(plane, size) for plane in (canvas.luma, *canvas.chroma)]
+    return [to_host(resize(plane, size)) for plane in (canvas.luma, *canvas.chroma)]

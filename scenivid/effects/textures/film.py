@@ -8,9 +8,10 @@ from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Film
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, wide_blur
+from scenivid.imaging.placement import evaluate, scale_and_add
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import add_resized, resize, resize_linear
+from scenivid.imaging.resampling import resize, resize_linear
 
 _HALO = "#ff6030"
 """Light that the film's base reflects exposes mainly its red layer."""
@@ -36,7 +37,8 @@ def draw_film(canvas: Canvas, inputs: TextureInput, film: Film) -> None:
     lifted = 1 - inputs.skin * smoothstep(luma, 0.06, 0.25)
     veil = resize_linear(glow[0] * halo + black[0] * lifted, size)
     offset = cv.scaleAdd(inputs.noise("scene")[0], 0.02 * film.grain, veil)
-    add_resized(gaussian_blur(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)), offset, gain - veil, canvas.luma)
+    softened = gaussian_blur(canvas.luma, min(0.3 + 0.5 * pixel, 1.3))
+    canvas.luma[:] = evaluate(scale_and_add, softened, gain - veil, offset)
 
 
 def _halo(luma: Plane, scale: float) -> Plane:

@@ -21,9 +21,10 @@ from scenivid.effects.textures.screentone import draw_screentone
 from scenivid.effects.textures.wash import draw_paper, draw_wash
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import to_uint8
+from scenivid.imaging.placement import add, update
 from scenivid.imaging.planes import Grey, Plane, Planes, cv, half_size
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import add_resized, resize, resize_linear
+from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import FINE_SIDE
 
@@ -129,7 +130,7 @@ def _deflicker(canvas: Canvas, inputs: TextureInput) -> None:
     planes = zip((canvas.luma, *canvas.chroma), (inputs.image.luma, *inputs.image.chroma), strict=True)
     for name, (plane, small) in zip(("final Y", "final Cb", "final Cr"), planes, strict=True):
         now = plane.copy() if plane.shape == small.shape else resize(plane, small.shape)
-        add_resized(plane, inputs.history.filter(name, now, _FINAL_WEIGHT) - now, out=plane)
+        update(add, plane, inputs.history.filter(name, now, _FINAL_WEIGHT) - now)
 
 
 def _downscale(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:

@@ -1,4 +1,4 @@
-"""The compositing stage. It runs on the host for single frames and for CUDA batches alike."""
+"""The compositing stage. It takes single frames and CUDA batches alike, and draws frame by frame."""
 
 from __future__ import annotations
 
@@ -84,6 +84,7 @@ class Composite(PooledStage):
         first_sky: SkyState | None = None,
         face_models_note: str | None = None,
         later_frames: LaterFrames | None = None,
+        device: str | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -95,6 +96,7 @@ class Composite(PooledStage):
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
             first_sky, face_models_note, later_frames: as in `LayerContext`.
+            device: the CUDA device on which the sky and the glow are drawn; None for the host.
 
         Raises:
             InputError: a sky file can't be used.
@@ -108,6 +110,7 @@ class Composite(PooledStage):
         self._masking = create_layers(effects, Phase.MASKING, context)
         if mask is not None:
             self._masking.append(mask)
+        self._device = device if effects.sky or effects.glow else None
         self._strength = strength
         self._optional = effects.optional
         self._tracks = effects.follow_motion
@@ -202,9 +205,9 @@ class Composite(PooledStage):
         with turn.in_order("start"):
             cut = frame.cut or not self._started
             self._started = True
-        result = Canvas.of(styled)
+        result = self._open(styled)
         scene = Scene(
-            Canvas.of(source) if self._reads_source else result,
+            self._open(source) if self._reads_source else result,
             result,
             cut=cut,
             time_s=source.pts[0],
@@ -221,6 +224,8 @@ class Composite(PooledStage):
             optional=self._optional,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
+        if self._textures or self._overlay or self._masking:
+            scene = scene.to_host()
         _draw(scene, self._textures, self._strength)
         if self._overlay is not None:
             if self._overlay.alone:
@@ -228,7 +233,20 @@ class Composite(PooledStage):
             self._overlay(scene)
         for layer in self._masking:
             layer(scene)
-        return scene.result.as_clip(styled)
+        if scene.result.is_on_host:
+            return scene.result.as_clip(styled)
+        from scenivid.stages.composite.tensors import download_clip
+
+        assert isinstance(styled, Clip)
+        return download_clip(scene.result, styled)
+
+    def _open(self, frame: Clip | StoredClip) -> Canvas:
+        if self._device is None:
+            return Canvas.of(frame)
+        from scenivid.stages.composite.tensors import upload_canvas
+
+        assert isinstance(frame, Clip), "the tensor backend gives RGB to its effects"
+        return upload_canvas(frame, self._device)
 
 
 def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:

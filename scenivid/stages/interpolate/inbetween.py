@@ -29,9 +29,10 @@ from scenivid.imaging.filters import (
     square_kernel,
     to_uint8,
 )
+from scenivid.imaging.placement import evaluate, scale_and_add
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.resampling import add_resized, halve, resize
+from scenivid.imaging.resampling import halve, resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX, zero_noise
@@ -129,7 +130,7 @@ def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> No
     in_earlier, in_later = (ends_inside(flow).astype(np.float32) for flow in (back, onward))
     share = position * later.steady * in_earlier * in_later
     alike = ramp(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
-    out.mix(other, add_resized(alike, offset=in_later * (1 - in_earlier), gain=share))
+    out.mix(other, evaluate(scale_and_add, alike, share, in_later * (1 - in_earlier)))
 
 
 def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Plane:

@@ -15,13 +15,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 
 from scenivid.imaging.colour import RGB_TO_YCBCR
 from scenivid.imaging.filters import blend_planes, box_blur, weighted_sum
+from scenivid.imaging.placement import add, evaluate
 from scenivid.imaging.planes import Plane, Planes, cv
-from scenivid.imaging.resampling import add_resized
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.entering import find_entered
 from scenivid.motion.planes import FlowMatch, MotionFrame
@@ -64,7 +65,7 @@ def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Pl
         residual += weight * (first.match.moved - last.match.moved)
         confidence = confidence + weight * (last.match.likeness - confidence)
         out = blend_planes(out, warped[1], weight)
-    luma, *chroma = map(add_resized, (out.luma, *out.chroma), _correction(residual, confidence))
+    luma, *chroma = map(partial(evaluate, add), (out.luma, *out.chroma), _correction(residual, confidence))
     out = Planes(luma, np.stack(chroma), out.line)
     if frame.source is not None and all(key.source is not None for key in neighbours):
         out = _show_changes(out, frame.source, neighbours, warped)
@@ -97,7 +98,7 @@ def _show_changes(
 
 def _add_residual(stylized: Planes, source: Planes, reference: Planes) -> Planes:
     luma = stylized.luma + _GAIN * (source.luma - reference.luma)
-    chroma = list(map(add_resized, stylized.chroma, _GAIN * (source.chroma - reference.chroma)))
+    chroma = list(map(partial(evaluate, add), stylized.chroma, _GAIN * (source.chroma - reference.chroma)))
     return Planes(luma, np.stack(chroma), stylized.line)
 
 
