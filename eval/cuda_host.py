@@ -3,7 +3,7 @@
     python eval/cuda_host.py CLIP [--checkouts FOLDER...]
 
 Each step runs alone, after a warm-up. The time inside PyTorch is left out, since it simulates the device.
-The matte follows DIS in place of RAFT. The stages that stay on the CPU are timed in a run without the device.
+The matte follows DIS in place of RAFT. People and effects are timed in a run whose other stages use the CPU.
 """
 
 from __future__ import annotations
@@ -100,15 +100,16 @@ def _measure(path: Path) -> None:
         with timed("frames for the encoder"):
             for _ in frames:
                 list(converter.clip_frames(result))
-    _measure_effects(frames)
+        _measure_effects(frames, cuda)
 
 
-def _measure_effects(frames: list[Clip]) -> None:
-    """Time the stages that run on the CPU in either backend. As on CUDA, every frame is drawn."""
+def _measure_effects(frames: list[Clip], cuda: Any) -> None:
+    """Time the stages that both backends share. As on CUDA, every frame is drawn."""
     settings = RunSettings.of(StylizeSettings(quality="best", inference_size=_VIDEO_SIDE, serial=True))
     for part in frames[:2], frames:  # the first run warms up
-        chain = build(Request(settings, frames[0].array.shape[2:]))
-        stopwatch = Stopwatch(time.process_time)
+        chain: Any = build(Request(settings, frames[0].array.shape[2:]))
+        chain.stages_by_name["composite"].device = str(cuda.device)  # 1.7.0 ignores it
+        stopwatch = Stopwatch(lambda: time.process_time() - cuda.seconds)
         with chain.running(chain.parts(part), stopwatch) as results:
             deque(results, maxlen=0)
     for stage in "persons", "composite":

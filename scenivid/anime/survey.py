@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import combinations
+from math import inf
 
 import numpy as np
 
@@ -17,6 +19,8 @@ from scenivid.anime.faces.palette import iris_colour
 from scenivid.anime.paints.heads import measure_head
 from scenivid.anime.paints.painting import SourceFrame
 from scenivid.anime.paints.palette import ColourView, decide_complexion
+from scenivid.imaging.fields import average_areas
+from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.accessories import Accessories
@@ -32,6 +36,18 @@ _LARGE = (0, 42)
 """A ramp of `Face.unit`, up to the size at which creases show."""
 _WHOLE = (1.2, 2.4)
 """A ramp of head units between a face and the frame's border. The colour model misjudges a cropped head."""
+_UNCLEAR = 0.2
+"""The quality below which a view may differ much from the others of its person, as a profile does."""
+_TURNED = 1.5
+"""The `Appearance.distance` within which it is the head that was in its place. Neighbours begin at 1.6."""
+_FADED = 0.75
+_FADE_S = 2.5
+"""A frame that has this share of another's brightness, within this time, is in a fade."""
+_SAME_PLACE = 3.0
+"""Head units that a head may move between two surveyed frames."""
+_SETTING_SIZE = (18, 32)
+_SAME_SETTING = 0.12
+"""The median difference between two such images of one take."""
 _POOR = 0.02
 """Added to each view's weight, so that somebody who is seen only in profile gets a character too."""
 
@@ -52,6 +68,8 @@ class FaceView:
     accessories: Accessories
     shapes: tuple[FaceTraits, FacialHair, Rims] | None
     """What its landmarks show, if it has any."""
+    setting: Plane
+    """The frame as a few pixels of RGB, [3, h, w]."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,7 +84,9 @@ class Survey:
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:
         """Group the views into people, of whom the most prominent come first."""
-        indices = group_views([view.appearance for view in views], [view.time_s for view in views])
+        reaches, faded = _follow_heads(views)
+        views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
+        indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
         groups = [[views[index] for index in group] for group in indices]
         groups = [group for group in groups if any(view.is_confirmed for view in group)]
         groups.sort(key=lambda group: -sum(map(_weigh, group)))
@@ -126,9 +146,37 @@ def view_faces(people: People, frame: SourceFrame, time_s: float) -> list[FaceVi
             colours=ColourView(filmed.filmed, colours, frame.light, filmed.hair_shows),
             accessories=person.accessories,
             shapes=shapes,
+            setting=average_areas(frame.coarse, _SETTING_SIZE),
         )
         views.append(view)
     return views
+
+
+def _follow_heads(views: Sequence[FaceView]) -> tuple[dict[tuple[int, int], float], set[int]]:
+    """Pair successive views of one place in one setting, where a turn or a fade has changed the head.
+
+    Returns:
+        The `reaches` of `group_views`, and the views that a fade has dimmed.
+    """
+    times = sorted({view.time_s for view in views})
+    reaches = {}
+    faded = set()
+    for first, second in combinations(range(len(views)), 2):
+        darker, lighter = sorted((first, second), key=lambda index: views[index].setting.mean())
+        dim, lit = views[darker], views[lighter]
+        gain = (dim.setting.mean() + 1e-3) / (lit.setting.mean() + 1e-3)
+        if (
+            abs(times.index(dim.time_s) - times.index(lit.time_s)) != 1
+            or dim.place.distance(lit.place) > _SAME_PLACE
+            or np.median(abs(dim.setting / gain - lit.setting).max(0)) > _SAME_SETTING
+        ):
+            continue
+        if gain < _FADED and abs(dim.time_s - lit.time_s) < _FADE_S:
+            reaches[first, second] = inf
+            faded.add(darker)
+        elif min(dim.quality, lit.quality) < _UNCLEAR:
+            reaches[first, second] = _TURNED
+    return reaches, faded
 
 
 def _weigh(view: FaceView) -> float:

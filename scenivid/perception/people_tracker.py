@@ -158,5 +158,7 @@ class PeopleTracker:
             if self.roster and (role is None or is_doubted):
                 role = match_person(self.roster, Appearance.read(head, seen.visibility.mesh.on), taken, role)
                 known = known.adopt(None if role is None else self.roster[role].accessories)
+                if role is not None and role == person.role:
+                    known = known.recognize()
             known = known.add_view(head, seen.track.has_mesh, now.time_s)
         return replace(person, role=role, accessories=known.decide(now.step, afresh=seen.replaced > 0))

@@ -13,20 +13,22 @@ from scenivid import evaluate_flicker
 REFERENCES = Path(__file__).with_name("references")
 LIMITS = {"flicker": 2, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
 """Those of the verdict, which come from controls and not from our results. Never raise them."""
-KNOWN_FAULTS = {("fixed-camera", "anime"): {"drift_worst"}}
-"""The jaw's line and shadow move over a still neck, and clear lenses in dim light briefly turn dark."""
 
 
 @pytest.mark.parametrize("style", ["anime", "scene"])
 @pytest.mark.parametrize("clip", ["fixed-camera", "hand-held"])
-def test_a_drawing_neither_flickers_nor_drifts_nor_lags(clip, style, run_in_base, tmp_path):
+def test_a_drawing_neither_flickers_nor_drifts_nor_lags(clip, style, run_in_base, tmp_path, request):
     source, result = REFERENCES / f"{clip}.mp4", tmp_path / "out.mp4"
     error, _ = run_in_base("stylize", source, result, {"style": style, "precision": "fp32", "crf": 0})
     assert error is None, error
     report = evaluate_flicker(source, result, quick=True, device="cpu")
     assert report.fault is None
-    exceeded = {key for key, limit in LIMITS.items() if report.value(key) > limit}
-    assert exceeded <= KNOWN_FAULTS.get((clip, style), set()), report.verdict
+    for key in "flicker", "drift", "trailing":
+        assert report.value(key) <= LIMITS[key], report.verdict
+    if (clip, style) == ("fixed-camera", "anime"):
+        reason = "a drawn jaw moves farther over a plain neck than the optical flow does"
+        request.applymarker(pytest.mark.xfail(reason=reason, raises=AssertionError, strict=True))
+    assert report.value("drift_worst") <= LIMITS["drift_worst"], report.verdict
 
 
 def test_most_popping_is_removed_when_every_frame_is_drawn(run_in_base, tmp_path):

@@ -1,10 +1,14 @@
 """Grouping views into people, and matching a face to them. Appearances are points on a line."""
 
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 
+from scenivid.anime.survey import _follow_heads
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
+from scenivid.perception.person import HeadPlace
 
 
 def at(place, pose=0.0):
@@ -85,3 +89,41 @@ def test_known_glasses_begin_a_shot_but_do_not_overrule_its_views():
     known = Accessories.combine([view(glasses=0.95)], [1])
     assert Accessories().adopt(known).decide(1.0).glasses.level == 1
     assert view().adopt(known).decide(1.0).glasses.level == 0
+
+
+def test_a_pair_of_views_can_be_given_a_longer_reach():
+    views = [at(0), at(1.3), at(3)]
+    assert group_views(views, range(3), {(0, 1): 1.5, (1, 2): 1.5}) == [[0, 1], [2]]
+    assert group_views(views, [0, 0, 1], {(0, 1): 1.5}) == [[0], [1], [2]]
+
+
+@pytest.mark.parametrize(("glasses", "tint_doubt"), [(0.95, 0), (0.0, 1)])
+def test_the_glasses_of_a_recognized_person_keep_their_tint(glasses, tint_doubt):
+    questioned = view(glasses=glasses).decide(1.0).question(1.0)
+    assert questioned.recognize().doubt.tolist() == [1, 1, tint_doubt]
+
+
+ROOM = np.random.default_rng(0).random((3, 18, 32))
+
+
+@pytest.mark.parametrize(
+    ("changes", "reach", "faded"),
+    [
+        ({}, None, set()),
+        ({"quality": 0.0}, 1.5, set()),
+        ({"quality": 0.0, "setting": ROOM[:, ::-1]}, None, set()),
+        ({"quality": 0.0, "place": HeadPlace(np.array([0.9, 0.5]), np.full(2, 0.05))}, None, set()),
+        ({"setting": 0.3 * ROOM}, np.inf, {1}),
+        ({"setting": 0.3 * ROOM, "time_s": 60.0}, None, set()),
+    ],
+    ids=["two clear views", "a turn", "a cut", "a neighbour", "a fade", "another hour"],
+)
+def test_the_survey_follows_a_head_through_a_turn_and_a_fade(changes, reach, faded):
+    first = {
+        "time_s": 0.0,
+        "quality": 1.0,
+        "setting": ROOM,
+        "place": HeadPlace(np.full(2, 0.5), np.full(2, 0.05)),
+    }
+    views = [SimpleNamespace(**values) for values in (first, first | {"time_s": 0.5} | changes)]
+    assert _follow_heads(views) == ({(0, 1): reach} if reach else {}, faded)

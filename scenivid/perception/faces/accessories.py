@@ -94,6 +94,10 @@ class Accessories:
         """Leave that to the next clear view, because a covered head can look like another person's."""
         return replace(self, doubt=lerp(self.doubt, 1, share))
 
+    def recognize(self) -> Accessories:
+        """Note that the face is still the same person's, so the glasses that they wear keep their tint."""
+        return replace(self, doubt=self.doubt * (1, 1, not self.glasses.on))
+
     def decide(self, step: float, afresh: bool = False) -> Accessories:
         """Move each `Fader` by `step`. With `afresh`, a trait is given up once it is unlikely."""
 

@@ -7,7 +7,7 @@ distances between two of those people.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 from math import inf
@@ -146,21 +146,30 @@ def match_person(
     return nearest if distance < _LIKELY and is_distinct else None
 
 
-def group_views(faces: Sequence[Appearance], frames: Sequence[object]) -> list[list[int]]:
-    """The indices of each person's views, by single linkage. Faces in one frame are different people."""
+def group_views(
+    faces: Sequence[Appearance],
+    frames: Sequence[object],
+    reaches: Mapping[tuple[int, int], float] | None = None,
+) -> list[list[int]]:
+    """The indices of each person's views, by single linkage. Faces in one frame are different people.
+
+    Args:
+        reaches: for some ascending pairs of views, a longer distance within which they join.
+    """
     distances = np.zeros((len(faces), len(faces)))
     for first, second in combinations(range(len(faces)), 2):
         distances[first, second] = distances[second, first] = faces[first].distance(faces[second])
-    pairs = sorted(np.argwhere(np.triu(distances < _LIKELY, 1)).tolist(), key=lambda pair: distances[*pair])
+    followed = {pair for pair, reach in (reaches or {}).items() if distances[pair] < reach}
+    alike = set(map(tuple, np.argwhere(np.triu(distances < _LIKELY, 1)).tolist()))
     groups = [[index] for index in range(len(faces))]
     longest_link = [inf] * len(faces)
-    for first, second in pairs:
+    for first, second in sorted(alike | followed, key=lambda pair: (distances[pair], pair)):
         one, other = groups[first], groups[second]
         if not {frames[view] for view in one}.isdisjoint(frames[view] for view in other):
             continue
         reach = np.clip(_STRETCH * min(longest_link[first], longest_link[second]), *_ALIKE)
         is_near = distances[first, second] < (_ALIKE[0] if min(len(one), len(other)) == 1 else _SAME_PERSON)
-        if is_near or distances[np.ix_(one, other)].mean() < reach:
+        if is_near or (first, second) in followed or distances[np.ix_(one, other)].mean() < reach:
             one += other
             for view in one:
                 groups[view], longest_link[view] = one, distances[first, second]

@@ -110,7 +110,7 @@ class Composite(PooledStage):
         self._masking = create_layers(effects, Phase.MASKING, context)
         if mask is not None:
             self._masking.append(mask)
-        self._device = device if effects.sky or effects.glow else None
+        self.device = device if effects.sky or effects.glow else None
         self._strength = strength
         self._optional = effects.optional
         self._tracks = effects.follow_motion
@@ -241,12 +241,12 @@ class Composite(PooledStage):
         return download_clip(scene.result, styled)
 
     def _open(self, frame: Clip | StoredClip) -> Canvas:
-        if self._device is None:
+        if self.device is None:
             return Canvas.of(frame)
         from scenivid.stages.composite.tensors import upload_canvas
 
         assert isinstance(frame, Clip), "the tensor backend gives RGB to its effects"
-        return upload_canvas(frame, self._device)
+        return upload_canvas(frame, self.device)
 
 
 def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:
