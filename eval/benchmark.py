@@ -13,7 +13,6 @@ from __future__ import annotations
 import argparse
 import os
 import platform
-import re
 import signal
 import subprocess
 import sys
@@ -114,14 +113,14 @@ def _current_section(name: str) -> str:
 def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[str]:
     """Measure and store the missing rows, and return the sections that failed."""
     stored = {name: one for name, one in stored.items() if not (args.redo and name in args.only)}
-    before = _commit(args.before) if args.before else ""
+    before = name_commit(args.before) if args.before else ""
     if TIMING in args.only and TIMING in stored and stored[TIMING].before != before:
         raise scenivid.ConfigError(f"`{TIMING}` was measured with another --before: pass that, or --redo")
     missing = [name for name in dict.fromkeys(args.only) if name not in results.completed(stored)]
     if not missing:
         _show("everything is measured; --redo measures it again")
         return []
-    release = _read_version()
+    release = results.read_version()
     for name in missing:
         if name in stored and stored[name].version.split()[0] != release.split()[0]:
             raise scenivid.ConfigError(f"`{name}` was begun with another version: pass --redo")
@@ -139,7 +138,9 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
             frames = _TOY_FRAMES if args.toy else args.frames or SECTION_FRAMES[name]
             compared = before if name == TIMING else ""
             today = time.strftime("%Y-%m-%d")
-            empty = Measurement(_commit(ROOT), machine, today, frames, 0, 0, {}, compared, version=release)
+            empty = Measurement(
+                name_commit(ROOT), machine, today, frames, 0, 0, {}, compared, version=release
+            )
             try:
                 for one in _measure(name, clips, args.before, stored.get(name, empty)):
                     stored[name] = one
@@ -155,7 +156,7 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
 
 def _measure(name: str, clips: Clips, before: Path | None, begun: Measurement) -> Iterator[Measurement]:
     """Continue a measurement. Yield it after each row, so that it can resume, and when it is complete."""
-    commits = ", ".join(dict.fromkeys([*begun.commit.split(", "), _commit(ROOT)]))
+    commits = ", ".join(dict.fromkeys([*begun.commit.split(", "), name_commit(ROOT)]))
     began = time.perf_counter() - begun.seconds
     others = _other_cpu_s() - begun.load * begun.seconds
     figures = dict(begun.figures)
@@ -192,12 +193,9 @@ def _other_cpu_s() -> float:
     return float(busy) - sum(os.times()[:4])
 
 
-def _read_version() -> str:
-    """Unlike the package's version, the changelog tells a release from the work that follows it."""
-    return str(re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)[0])
+def name_commit(checkout: Path) -> str:
+    """The short hash, with a mark if the code has changed since."""
 
-
-def _commit(checkout: Path) -> str:
     def git(*words: str) -> str:
         return subprocess.run(
             ["git", *words], cwd=checkout, capture_output=True, text=True, check=False

@@ -1,6 +1,6 @@
 """Measure whether a person stays one character across cuts, in two versions.
 
-    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--sets tuning test]
+    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--sets tuning test] [--publish]
 
 edits      Cuts each clip of one person into five shots of five frames, with a zoom on every other one. The
            skin is the 65th percentile between the eyes and the mouth, as a mean of 8-bit R, G and B.
@@ -27,6 +27,9 @@ import av
 import cv2
 import imageio_ffmpeg
 import numpy as np
+from benchmark import describe_machine, name_commit
+from benchmarks import results
+from benchmarks.clips import Clips
 from programs import HERE, Program
 
 import scenivid
@@ -178,24 +181,49 @@ def write_sheet(path: Path, videos: list[Path]) -> None:
     cv2.imwrite(str(path), np.vstack(rows)[..., ::-1])
 
 
-def compare_edits(clips: list[Path], trees: dict[str, Path], out: Path) -> None:
+def compare_edits(clips: list[Path], trees: dict[str, Path], out: Path) -> dict[str, list[float]]:
+    """Print a table, and return the skin's range in each edit, for the source and for both styles."""
+    measured: dict[str, list[float]] = {results.SOURCE: [], "anime": [], "scene": []}
     print("| Edit | Filmed range | Skin range: before, now | Designs: before, now | Beards: before, now |")
     print("|---|--:|--:|--:|--:|")
     for clip in clips:
         if not (edit := out / clip.name).exists():
             make_edit(clip, edit)
-        results = [out / version / clip.name for version in trees]
+        renders = [out / version / clip.name for version in trees]
         logs = [
-            render(tree, edit, result)["faces"] for tree, result in zip(trees.values(), results, strict=True)
+            render(tree, edit, result)["faces"] for tree, result in zip(trees.values(), renders, strict=True)
         ]
-        ranges = [f"{measure_skin(result, log):.0f}" for result, log in zip(results, logs, strict=True)]
+        ranges = [f"{measure_skin(result, log):.0f}" for result, log in zip(renders, logs, strict=True)]
         designs, beards = (
             [str(len({face[key] for face in log.values()} - {None})) for log in logs]
             for key in ("design", "beard")
         )
         cells = (", ".join(one) for one in (ranges, designs, beards))
         print(f"| {clip.stem} | {measure_skin(edit, logs[-1]):.0f} | {' | '.join(cells)} |", flush=True)
-        write_sheet(edit.with_suffix(".jpg"), [edit, *results])
+        write_sheet(edit.with_suffix(".jpg"), [edit, *renders])
+        render(HERE, edit, scene := out / "scene" / clip.name, style="scene")
+        for values, video in zip(measured.values(), (edit, renders[-1], scene), strict=True):
+            values.append(measure_skin(video, logs[-1]))
+    return measured
+
+
+def publish(ranges: dict[str, list[float]], out: Path, seconds: float) -> None:
+    """Store the ranges beside the benchmark's figures. `benchmark.py --render` puts them in the manual."""
+    figures = {
+        name: {"Median": [round(float(np.median(values)), 2)], "Largest": [round(max(values), 2)]}
+        for name, values in ranges.items()
+    }
+    measurement = results.Measurement(
+        commit=name_commit(HERE),
+        machine=describe_machine(Clips([], out)),
+        date=time.strftime("%Y-%m-%d"),
+        frames=_SHOTS * _SHOT_FRAMES,
+        seconds=round(seconds, 1),
+        load=0.0,
+        figures=figures,
+        version=results.read_version(),
+    )
+    results.save(results.load(results.RESULTS) | {results.CUTS: measurement}, results.RESULTS)
 
 
 def check_dialogues(clips: list[Path], out: Path) -> None:
@@ -268,12 +296,16 @@ def main() -> None:
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--parts", nargs="+", default=["edits", "dialogues", "excerpts", "cost"])
     parser.add_argument("--sets", nargs="+", choices=_SETS, default=list(_SETS))
+    parser.add_argument("--publish", action="store_true", help="store the edits' figures for the manual")
     options = parser.parse_args()
     data, out = options.data.resolve(), options.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
     clips = [data / f"{name}.mp4" for one in options.sets for name in _SETS[one].split()]
     if "edits" in options.parts:
-        compare_edits(clips, {"before": options.before.resolve(), "now": HERE}, out)
+        began = time.perf_counter()
+        ranges = compare_edits(clips, {"before": options.before.resolve(), "now": HERE}, out)
+        if options.publish:
+            publish(ranges, out, time.perf_counter() - began)
     if "dialogues" in options.parts:
         check_dialogues([data / f"{name}.mp4" for name in _DIALOGUES.split()], out)
     if "excerpts" in options.parts:

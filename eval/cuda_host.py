@@ -143,9 +143,15 @@ def _timed_device() -> Any:
         seconds = 0.0
 
         def __torch_function__(self, *args: Any, **kwargs: Any) -> Any:
-            before_s = time.thread_time()
-            result = super().__torch_function__(*args, **kwargs)
-            self.seconds += time.thread_time() - before_s
+            return self._timed(super().__torch_function__, *args, **kwargs)
+
+        def synchronize(self, clock: Any) -> None:
+            self._timed(super().synchronize, clock)  # it copies the downloads
+
+        def _timed(self, function: Any, *args: Any, **kwargs: Any) -> Any:
+            began_s = time.thread_time() - self.seconds
+            result = function(*args, **kwargs)
+            self.seconds = time.thread_time() - began_s
             return result
 
     return TimedCuda(pytest.MonkeyPatch())

@@ -94,7 +94,7 @@ def outlines(pictures: Path) -> None:
         (f"--ink {value}", first_frame(ASTRONAUT, StylizeSettings(style="ink", ink=value)).crop(HEAD_CROP))
         for value in (0, 0.5, 1)
     ]
-    save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / "dial-ink.jpg")
+    save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / "outlines.jpg")
 
 
 def textures(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:

@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 import scenivid
 from benchmarks.clips import CHOSEN, Clips
-from benchmarks.results import PER_FRAME, REAL_SKY, SOURCE, STYLES, VERDICTS, Row, column_name
+from benchmarks.results import EVERY_FRAME, PER_FRAME, REAL_SKY, SOURCE, STYLES, VERDICTS, Row, column_name
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
@@ -25,6 +25,13 @@ from scenivid.motion.dis import Dis
 
 _MAX_WORKERS = 4
 """Each needs the memory of a whole run."""
+_WITHOUT_INBETWEENS = {"style": "anime", "quality": "best", "inference_size": 540}
+_VARIANTS: dict[str, dict[str, Any]] = {
+    **{style: {"style": style} for style in STYLES},
+    EVERY_FRAME: _WITHOUT_INBETWEENS,
+    PER_FRAME: _WITHOUT_INBETWEENS | {"consistency": 0},
+    REAL_SKY: {"style": "anime", "sky": "keep"},
+}
 
 
 def clip_rows(clips: Clips, frames: int | None, done: Collection[str]) -> Iterator[tuple[str, Row]]:
@@ -63,19 +70,21 @@ def open_workers() -> Iterator[Executor]:
 
 
 def measure_clip(name: str, source: Path, folder: Path) -> Row:
-    """Render a clip losslessly with and without deflickering, into a subfolder for each, and measure it."""
+    """Render a clip losslessly in each variant, into a subfolder for each, and measure it."""
     (folder / SOURCE).mkdir(parents=True, exist_ok=True)
     with suppress(shutil.SameFileError):
         shutil.copyfile(source, folder / SOURCE / f"{name}.mp4")
-    renders = {}
-    for style in STYLES:
-        for variant, options in (style, {}), (style + PER_FRAME, {"consistency": 0}):
-            report = _render(source, folder / variant / f"{name}.mkv", style, options)
-            renders[variant] = Path(report.output)
-            if variant == "anime":
-                if "sky" in report.effects:
-                    report = _render(source, folder / REAL_SKY / f"{name}.mkv", style, {"sky": "keep"})
-                renders[REAL_SKY] = Path(report.output)
+    renders: dict[str, Path] = {}
+    has_sky = False
+    for variant, options in _VARIANTS.items():
+        if variant == REAL_SKY and not has_sky:
+            renders[variant] = renders["anime"]
+            continue
+        result = folder / variant / f"{name}.mkv"
+        result.parent.mkdir(exist_ok=True)
+        report = scenivid.stylize(source, result, codec="ffv1", overwrite=True, **options)
+        has_sky |= "sky" in report.effects
+        renders[variant] = Path(report.output)
     return measure_renders(source, renders)
 
 
@@ -105,11 +114,6 @@ def measure_renders(source: Path, renders: Mapping[str, Path]) -> Row:
             figures[key] = values[variant] / values[SOURCE] if values[SOURCE] else None
         row |= {column_name(variant, key): [value] for key, value in figures.items() if value is not None}
     return row
-
-
-def _render(source: Path, result: Path, style: str, options: Mapping[str, Any]) -> scenivid.Report:
-    result.parent.mkdir(exist_ok=True)
-    return scenivid.stylize(source, result, style=style, codec="ffv1", overwrite=True, **options)
 
 
 def _count_pixels(clip: Path) -> int:

@@ -26,8 +26,12 @@ STYLES = "anime", "scene"
 SOURCE = "source"
 BEFORE = "before"
 """Ends the names of the columns that compare with the checkout of `--before`."""
-PER_FRAME = "-per-frame"
-"""Ends the name of a style's variant without deflickering."""
+CUTS = "cuts"
+"""The section that eval/cast.py measures, with a row for the source and for each style."""
+EVERY_FRAME = "anime-every-frame"
+"""The variant without inbetweens."""
+PER_FRAME = "anime-per-frame"
+"""The same without deflickering."""
 REAL_SKY = "anime-real-sky"
 """The variant with `--sky keep`."""
 VERDICTS = "stable", "flickers", "drifts", "lags"
@@ -61,6 +65,7 @@ _QUANTITIES = {
 }
 _HEADLINE_QUANTITIES = "popping_over_source", "e_warp_over_source"
 _TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
+_RANGES = {"Median": "{:.1f}", "Largest": "{:.0f}"}
 _RATIO = "{:.2f}"
 _HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "MB": "Peak memory, MB"}
 _MISSING = "–"
@@ -115,6 +120,11 @@ def section_table(name: str, figures: Figures, title: str = "") -> str:
     return _all_clips_table(figures, title) if name == ALL_CLIPS else _timing_table(figures, title)
 
 
+def read_version() -> str:
+    """Unlike the package's version, the changelog tells a release from the work that follows it."""
+    return str(re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)[0])
+
+
 def completed(results: Results) -> Results:
     """The sections that have been measured in full."""
     return {name: one for name, one in results.items() if one.is_complete}
@@ -129,7 +139,7 @@ def pages() -> list[Path]:
 def render(page: str, results: Results) -> str:
     """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
     results = completed(results)
-    texts = dict.fromkeys([*SECTION_FRAMES, "conditions", "headline"], UNMEASURED)
+    texts = dict.fromkeys([*SECTION_FRAMES, CUTS, "conditions", "headline"], UNMEASURED)
     for name, one in results.items():
         texts[name] = section_table(name, _without_comparisons(one.figures), _name_versions([one]))
     if results:
@@ -157,16 +167,15 @@ def _name_versions(measurements: Iterable[Measurement]) -> str:
 
 
 def _name_style(style: str) -> str:
+    if style == SOURCE:
+        return "Source"
     return f"`{style}` (default)" if style == DEFAULT_STYLE else f"`{style}`"
 
 
 def _name_variants() -> dict[str, str]:
-    """The heading of each style's column, followed by that of its variant without deflickering."""
-    variants: dict[str, str] = {}
-    for style in STYLES:
-        variants[style] = _name_style(style)
-        variants[style + PER_FRAME] = f"`{style}` without deflickering"
-    return variants
+    """The heading of each column."""
+    styles = {style: _name_style(style) for style in STYLES}
+    return styles | {EVERY_FRAME: "`anime`, every frame drawn", PER_FRAME: "The same without deflickering"}
 
 
 def _summarize(clips: Figures, variant: str, key: str, with_range: bool = False) -> str:
@@ -181,7 +190,7 @@ def _summarize(clips: Figures, variant: str, key: str, with_range: bool = False)
 
 
 def _format_timed(row: Row, column: str) -> str:
-    return _TIMED.get(column, _RATIO).format(*row[column]) if column in row else _MISSING
+    return (_TIMED | _RANGES).get(column, _RATIO).format(*row[column]) if column in row else _MISSING
 
 
 def _timing_table(timing: Figures, title: str) -> str:
@@ -212,6 +221,9 @@ def _headline(results: Results) -> str:
     rows = [
         [label, *(_summarize(clips, variant, key) for variant in variants)] for key, label in labels.items()
     ]
+    if CUTS in results:
+        ranges = (_format_timed(results[CUTS].figures.get(variant, {}), "Median") for variant in variants)
+        rows.append(["Change of the skin across cuts", *ranges])
     for column, label in _HEADLINE_TIMED.items():
         rows.append([label, *(_format_timed(timing.get(variant, {}), column) for variant in variants)])
     return _markdown([_name_versions(results.values()), *variants.values()], rows)
@@ -221,6 +233,7 @@ def _conditions(results: Results) -> str:
     rows = [
         [f"`{name}`", one.commit, str(one.frames or "all"), f"{one.load:.2f}", f"{one.seconds / 60:.1f}"]
         for name, one in results.items()
+        if name in SECTION_FRAMES
     ]
     machines = sorted({f"Machine: {one.machine}." for one in results.values()})
     return "\n\n".join([*machines, _markdown(["Section", "Commit", "Frames", "Load", "Minutes"], rows)])

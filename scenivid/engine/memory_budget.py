@@ -23,6 +23,8 @@ _RAFT = 120 * 2**20
 """Bytes for each frame, with the large model on a square video."""
 _FULL_SIZE_WORK = 155
 """Bytes for each output pixel that downscaling and finishing process at once."""
+_EFFECTS = 200
+"""Bytes for each output pixel of a frame whose sky and glow are being drawn."""
 
 
 @dataclass(frozen=True)
@@ -61,6 +63,11 @@ def estimate_memory(format: FrameFormat, is_drawing: bool, model_bytes: float) -
         fixed=_NETWORKS + _FULL_SIZE_WORK * max(output, FULL_SIZE_PIXELS) + costs.history * inference,
         per_frame=_RAFT + costs.output * output + costs.inference * inference + round(model_bytes),
     )
+
+
+def limit_compositors(format: FrameFormat, free: int) -> int:
+    """The frames whose effects may be drawn at once, in half of the memory that the batches leave."""
+    return max(1, int((1 - MEMORY_FRACTION) / 2 * free) // (_EFFECTS * prod(format.size)))
 
 
 def choose_batch(format: FrameFormat, estimate: MemoryEstimate, free: int | None) -> tuple[int, str]:

@@ -15,7 +15,7 @@ from scenivid.anime.drawing.steps import DrawingOptions, scale_for
 from scenivid.effects.settings import Effects
 from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size, is_layered
-from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory
+from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory, limit_compositors
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.schedule import can_skip, choose_schedule, is_fast, needs_planes, requested_interval
 from scenivid.machine.cores import Threads, allocate_threads
@@ -267,6 +267,8 @@ class _Planner:
             self.reasons["batch"] = f"{batch}, as requested"
         else:
             batch, self.reasons["batch"] = choose_batch(plan.format, memory, self.device.free_memory)
+        if (free := self.device.free_memory) and (plan.effects.sky or plan.effects.glow):
+            plan = replace(plan, compositors=min(plan.compositors, limit_compositors(plan.format, free)))
         return replace(plan, memory=memory, batch=batch)
 
     def choose_colour_memory(self, plan: Plan) -> Plan:

@@ -14,7 +14,7 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.placement import mix, to_host, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve, resize
-from scenivid.imaging.tensors import array_module
+from scenivid.imaging.tensors import array_module, is_tensor
 from scenivid.jit.kernels import kernel, lerp
 from scenivid.pixels import Clip, StoredClip
 
@@ -77,7 +77,7 @@ class Canvas:
     @property
     def is_on_host(self) -> bool:
         """Whether the planes are arrays."""
-        return isinstance(self.luma, np.ndarray)
+        return not is_tensor(self.luma)
 
     @property
     def from_rgb(self) -> Plane:

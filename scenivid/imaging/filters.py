@@ -16,6 +16,7 @@ from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.tensors import is_tensor
 from scenivid.jit.kernels import helper
 
 _WIDEST_KERNEL = 2.5
@@ -47,7 +48,7 @@ def sobel_magnitude(image: Plane) -> Plane:
 
 def to_uint8(plane: Plane | Grey, gain: float = 255, offset: float = 0) -> Grey:
     """`plane * gain + offset`, rounded and clamped to 8 bits. That of a tensor is copied to the host."""
-    if not isinstance(plane, np.ndarray):
+    if is_tensor(plane):
         return to_host((plane * gain + offset).round().clamp(0, 255).byte())
     return np.asarray(cv.addWeighted(plane, gain, plane, 0, offset, dtype=cv2.CV_8U), np.uint8)
 

@@ -15,6 +15,7 @@ import numpy as np
 from scenivid.imaging.fields import Field
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import lerp, pointwise
+from scenivid.imaging.tensors import is_tensor
 from scenivid.imaging.trees import map_leaves
 from scenivid.machine.lazy import torch
 from scenivid.machine.transfers import download, record_event, upload
@@ -32,8 +33,8 @@ def to_host(plane: Any) -> Plane:
 
 def place(values: Any, like: Any) -> Plane:
     """Copy an array to the device of `like`, if that is a tensor."""
-    if isinstance(values, np.ndarray) and not isinstance(like, np.ndarray):
-        values = upload(torch.from_numpy(np.require(values, requirements="CW")), like.device)
+    if isinstance(values, np.ndarray) and is_tensor(like):
+        values = upload(torch.from_numpy(np.require(values, requirements=["C", "W"])), like.device)
     placed: Plane = values
     return placed
 
@@ -74,4 +75,5 @@ def mix(plane: Field, other: Field, share: Field) -> Field:
 def _as_field(value: Any, like: Any) -> Any:
     if getattr(value, "ndim", 0) == 0:
         return float(value)
-    return value[None] if isinstance(like, np.ndarray) else place(value, like).float()[None, None]
+    placed: Any = place(value, like)
+    return placed.float()[None, None] if is_tensor(like) else placed[None]

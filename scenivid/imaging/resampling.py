@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.tensors import resize_plane
+from scenivid.imaging.tensors import is_tensor, resize_plane
 
 AREA_FACTOR = 2.0
 """Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""
@@ -25,7 +25,7 @@ def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
     if plane.shape[:2] == tuple(size):
         return plane
     smaller = AREA_FACTOR * size[0] <= plane.shape[0] and AREA_FACTOR * size[1] <= plane.shape[1]
-    if not isinstance(plane, np.ndarray):
+    if is_tensor(plane):
         return resize_plane(plane, size, "area" if smaller else "bilinear")
     how = cv2.INTER_AREA if smaller else cv2.INTER_LINEAR
     other: Plane = cv.resize(plane, (size[1], size[0]), interpolation=how)
@@ -49,7 +49,7 @@ def resize_bilinear(planes: Plane, size: tuple[int, int]) -> Plane:
 def halve(plane: NDArray[Any]) -> NDArray[Any]:
     """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
     plane = pad_to_even(plane)
-    if not isinstance(plane, np.ndarray):
+    if is_tensor(plane):
         return resize_plane(plane, [side // 2 for side in plane.shape], "area")
     # At this factor both methods take the same means, and for floats the linear one is faster.
     how = cv2.INTER_LINEAR if plane.dtype == np.float32 else cv2.INTER_AREA

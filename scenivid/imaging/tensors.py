@@ -19,6 +19,11 @@ def array_module(x: Any) -> Any:
     return np if isinstance(x, np.ndarray | np.generic) else torch
 
 
+def is_tensor(plane: object) -> bool:
+    """Whether a plane is a tensor. Unlike `isinstance`, this doesn't import PyTorch."""
+    return not isinstance(plane, np.ndarray)
+
+
 def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
     """Resize [N, C, H, W] to (height, width) by area averaging. MPS needs sizes that divide evenly."""
     return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)

@@ -11,6 +11,7 @@ from simulated_cuda import SimulatedCuda
 from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
+from scenivid.engine.memory_budget import _EFFECTS
 from scenivid.imaging.canvas import Canvas
 from scenivid.perception.sky import SkyDetection
 from scenivid.pixels import Clip
@@ -74,6 +75,7 @@ def test_a_layer_draws_on_the_device_as_on_the_host(footage, create, monkeypatch
         scene = Scene(*(upload_canvas(frame, str(cuda.device)) for _ in range(2)))
         create(tmp_path)(scene)
         errors = abs(download_clip(scene.result, frame).array - expected)
+    assert cuda.memory.peak < _EFFECTS * IS_SKY.size
     assert abs(expected - frame.array).max() > 10
     # The libraries reduce a frame with other weights, which moves some pixels of an edge.
     assert errors.mean() < 0.3

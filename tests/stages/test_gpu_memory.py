@@ -15,6 +15,7 @@ from simulated_cuda.memory import buffer_of, tensors_in
 
 import scenivid
 from scenivid.engine import build as builder
+from scenivid.engine.memory_budget import limit_compositors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.plan import make_plan
 from scenivid.engine.run_settings import RunSettings
@@ -23,6 +24,7 @@ from scenivid.motion import raft
 from scenivid.motion.handover import Handover
 from scenivid.pixels import Clip
 from scenivid.stages.batches import Batch
+from scenivid.stages.formats import FrameFormat
 from scenivid.styles.stylizer import make_stylizer
 from scenivid.styles.translator.network import Translator
 
@@ -100,6 +102,13 @@ def test_the_default_at_4k_fits_8_gb(monkeypatch):
     assert needed <= plan.memory.for_batch(plan.batch) <= (8 * GB - RESERVED) / 2
 
 
+def test_fewer_effects_are_drawn_at_once_on_a_small_card():
+    limits = [
+        limit_compositors(FrameFormat(size, (540, 960)), free * GB) for size in (HD, UHD) for free in (3, 23)
+    ]
+    assert limits == [1, 14, 1, 3]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("style", "size", "card"),
@@ -111,7 +120,7 @@ def test_the_default_at_4k_fits_8_gb(monkeypatch):
     ],
 )
 def test_the_estimate_is_a_close_upper_bound(monkeypatch, style, size, card):
-    """The other built-in styles add only effects, which run on the host."""
+    """The other built-in styles add only effects, whose memory is limited apart from this estimate."""
     plan, needed = worst_case(monkeypatch, style, size, card)
     assert needed <= plan.memory.for_batch(plan.batch) <= min(2 * needed, card - RESERVED)
 

@@ -97,7 +97,7 @@ def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkey
     with pytest.raises(SystemExit, match="1"):
         benchmark.main(words)
     with monkeypatch.context() as later, pytest.raises(SystemExit, match="1"):
-        later.setattr(benchmark, "_read_version", lambda: "99.0.0")
+        later.setattr(benchmark.results, "read_version", lambda: "99.0.0")
         benchmark.main(words)
     benchmark.main(words)
     assert measured == [*CHOSEN, CHOSEN[0]]

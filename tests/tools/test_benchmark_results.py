@@ -24,7 +24,7 @@ def test_the_page_shows_every_section_and_stored_sections_are_complete():
     assert all(f"<!-- generated: {name} -->" in text for name in results.SECTION_FRAMES)
     assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
     stored = results.completed(results.load(results.RESULTS))
-    assert {name: one.frames for name, one in stored.items()} == results.SECTION_FRAMES
+    assert {name: one.frames for name, one in stored.items()} == results.SECTION_FRAMES | {results.CUTS: 25}
 
 
 def clip_row(stable, **figures):
@@ -43,19 +43,22 @@ TIMING = {style: {"fps": [5], "MB": [500], "CPU / before": [777]} for style in r
 
 
 def test_the_headline_has_the_medians_with_and_without_deflickering():
-    text = render("headline", clips=measured(CLIPS), timing=measured(TIMING))
-    assert "| `scene` without deflickering |\n" in text
-    assert "| Popping / source | 3.00 | 6.00 | – | – |" in text
-    assert "| E_warp / source | 7.00 | 14.00 | – | – |" in text
-    assert "| Stable clips | 2 of 3 | 0 of 3 | – | – |" in text
-    assert "| Frames per second at 1080p | 5.0 | – | 5.0 | – |" in text
+    text = render(
+        "headline", clips=measured(CLIPS), timing=measured(TIMING), cuts=measured({"anime": {"Median": [2]}})
+    )
+    assert "| `anime`, every frame drawn | The same without deflickering |\n" in text
+    assert "| Change of the skin across cuts | 2.0 | – | – | – |" in text
+    assert "| Popping / source | 3.00 | – | – | 6.00 |" in text
+    assert "| E_warp / source | 7.00 | – | – | 14.00 |" in text
+    assert "| Stable clips | 2 of 3 | – | – | 0 of 3 |" in text
+    assert "| Frames per second at 1080p | 5.0 | 5.0 | – | – |" in text
     assert results.UNMEASURED in render("headline", clips=measured(CLIPS))
 
 
 def test_the_table_of_all_clips_has_ranges_and_counts_the_verdicts():
     text = render("clips", clips=measured(CLIPS))
-    assert "| Drift, % | 0.20 (0.10-3.00) | 0.40 (0.20-6.00) | – | – |" in text
-    assert "| Verdict: stable | 2 of 3 | 0 of 3 | – | – |" in text
+    assert "| Drift, % | 0.20 (0.10-3.00) | – | – | 0.40 (0.20-6.00) |" in text
+    assert "| Verdict: stable | 2 of 3 | – | – | 0 of 3 |" in text
 
 
 def test_each_table_names_the_version_that_it_was_measured_on():

@@ -193,7 +193,8 @@ def _paint_disc(
     body = ramp(distance, 1 + half_pixel, 1 - half_pixel)
     glow = exp(maximum(distance - 1, 0) / -_ARTWORK.glow_falloff) * ramp(distance, _ARTWORK.glow_reach, 1)
     cover = opacity * maximum(body, glow * glow_opacity)
-    return plane + cover * (lerp(*colours, body) - plane)
+    painted: Field = lerp(plane, lerp(*colours, body), cover)
+    return painted
 
 
 @pointwise

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 
@@ -34,7 +34,9 @@ from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size
 from scenivid.motion.handover import Handover
+from scenivid.motion.masks import MaskTrack
 
+_Track = TypeVar("_Track", bound=MaskTrack)
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
 _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
@@ -296,7 +298,7 @@ class Sky:
         rows, hours = len(matte.alphas[0]), shot.hours
         water = shot.presence.water
         height = result.size[0]
-        mirror = None if water is None else find_mirror(scene.small, shot.presence.shown, water, height)
+        mirror = water and find_mirror(scene.small, shot.presence.shown, water.shown, height)
         # Water also mirrors the sky behind the land, below the matte's last row.
         painted_rows = max(rows, mirror.sky_band.rows(height).stop) if mirror else rows
         lit, dimmed = shot.fade.compare(scene.small, matte.drawn, shot.presence.shown)
@@ -381,16 +383,22 @@ def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:
 
 def _adopt(shot: SkyState, scene: Scene) -> SkyState:
     """Convert another run's state of this frame to the size of `scene`."""
-    planes: dict[str, Any] = {
-        name: resize(value, scene.small.shape[:2])
-        for name, value in vars(shot.presence).items()
-        if isinstance(value, np.ndarray)
-    }
+    presence = _resize_track(shot.presence, scene.small.shape[:2])
+    presence = replace(
+        presence, water=presence.water and _resize_track(presence.water, scene.small.shape[:2])
+    )
     tracking = shot.tracking
     grey, valid = _tracked_image(scene)
     if tracking is not None and tracking.grey.shape != grey.shape:
         tracking = replace(start_tracking(grey, 0.0, valid), pose=tracking.pose, velocity=tracking.velocity)
-    return replace(shot, presence=replace(shot.presence, **planes), tracking=tracking)
+    return replace(shot, presence=presence, tracking=tracking)
+
+
+def _resize_track(track: _Track, size: tuple[int, ...]) -> _Track:
+    planes: dict[str, Any] = {
+        name: resize(value, size) for name, value in vars(track).items() if isinstance(value, np.ndarray)
+    }
+    return replace(track, **planes)
 
 
 def _only(hour: str) -> Plane:

@@ -27,7 +27,7 @@ from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.imaging.tensors import array_module
-from scenivid.jit.kernels import kernel
+from scenivid.jit.kernels import clamp, kernel
 
 _POSSIBLE = 0.35
 """Probability up to which the rows at the bottom of a frame aren't analysed."""
@@ -247,7 +247,7 @@ def _darkest_lines(levels: Grey, without_lines: Grey, height: int, width: int) -
         for row in range(y * rows // height, max((y + 1) * rows // height, y * rows // height + 1)):
             for x in range(columns):
                 around = np.float32(without_lines[row, x])
-                darkness = (around - np.float32(levels[row, x])) / min(around + _FLARE, 255.0)
+                darkness = (around - np.float32(levels[row, x])) / clamp(around + _FLARE, _FLARE, 255.0)
                 in_columns[x] = max(in_columns[x], darkness)
         for x in range(width):
             for column in range(np.uintp(borders[x]), np.uintp(max(borders[x + 1], borders[x] + 1))):

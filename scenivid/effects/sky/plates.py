@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from scenivid.effects.sky.view import GRID, SkyView
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.rows import resized_row, resizer, sample_position
-from scenivid.imaging.tensors import sample_texture
+from scenivid.imaging.tensors import is_tensor, sample_texture
 from scenivid.jit.kernels import helper, kernel, lerp
 
 Window = tuple[int, int, int, int]
@@ -45,10 +45,11 @@ class Plate:
     def sample(self, view: SkyView, step: int = 1) -> Plane:
         """Both channels, 0..1, at every `step`-th pixel of a view that the plate covers, [2, h, w]."""
         box, places = self._locate(view)
-        if not isinstance(self.texels, np.ndarray):
+        if is_tensor(self.texels):
             left, top, right, bottom = box
             across, down, detail = (view.spread(one, self.texels, step) for one in (*places, view.detail))
-            return sample_texture(self.texels[top:bottom, left:right], across, down, "border") * detail / 255
+            samples: Plane = sample_texture(self.texels[top:bottom, left:right], across, down, "border")
+            return samples * detail / 255
         samples = np.empty((2, view.size[0] // step, view.size[1] // step), np.float32)
         grid = np.array([*places, view.detail / 255], np.float32)
         cloudy = self._cloudy_cells(box, places).view(np.uint8)

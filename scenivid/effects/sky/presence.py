@@ -151,10 +151,8 @@ class Presence(MaskTrack):
     """How long `sure` has differed from `accepted`."""
     opacity: float
     """The opacity of the new sky, 0..1."""
-    water: Plane | None = None
-    """Where water mirrors the sky, 0..1, filtered over time; None if nowhere."""
-    latest_water: Plane | None = None
-    """As `estimate`, for water."""
+    water: MaskTrack | None = None
+    """Where water mirrors the sky, 0..1; None if nowhere."""
     seen: Plane | None = None
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
     colour: tuple[float, ...] | None = None
@@ -202,8 +200,7 @@ def _start(scene: Scene, segment: Segmenter) -> Presence:
         accepted=found.sure,
         doubt_s=0.0,
         opacity=float(found.sure),
-        water=found.water,
-        latest_water=found.water,
+        water=None if found.water is None else MaskTrack(estimate=found.water, shown=found.water),
         seen=scene.small,
         colour=_mean_colour(scene.small, found.sky),
     )
@@ -219,9 +216,8 @@ def _hand_over(before: Presence, found: Presence, scene: Scene, elapsed_s: float
         return found
     carried = _carry(before, *_read_motion(scene))
     probability = lerp(carried.shown, found.estimate, np.maximum(carried.stirred, np.float32(share)))
-    waters = [np.zeros_like(probability) if one.water is None else one.water for one in (carried, found)]
-    water = lerp(waters[0], waters[1], np.float32(share))
-    is_visible = water.max() > _SMOOTHING.faintest_water
+    water = replace(_water_of(found), shown=_water_of(carried).shown).approach(share)
+    is_visible = water.shown.max() > _SMOOTHING.faintest_water
     return replace(found, shown=probability, water=water if is_visible else None)
 
 
@@ -239,8 +235,8 @@ def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
     return replace(
         before.carry(warp(before.estimate), warp(before.shown), motion),
         stirred=np.maximum(_DISTURBANCE.decay * before.stirred, disturbed),
-        water=None if before.water is None else warp(before.water),
-        latest_water=None if before.latest_water is None else warp(before.latest_water),
+        water=before.water
+        and MaskTrack(estimate=warp(before.water.estimate), shown=warp(before.water.shown)),
     )
 
 
@@ -284,11 +280,16 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
             sure = now.accepted and (is_found_again or _is_same_sky(now, found.sky, rgb))
     unseen = np.zeros_like(sky) if now.unseen is None else now.unseen
     at_once = unseen * ~_new_patches(sky, now.shown)  # a new patch of sky still fades in
-    shown_water = now.water
-    if shown_water is not None and water is not None:
-        shown_water = lerp(shown_water, np.minimum(water, shown_water.max()), unseen)
-    now = now.accept(sky, at_once)
-    return replace(now, water=shown_water, latest_water=water, sure=sure, seen=rgb, colour=colour)
+    shown = _water_of(now).shown
+    if water is None:
+        track = now.water and MaskTrack(estimate=np.zeros_like(sky), shown=shown)
+    else:
+        track = MaskTrack(estimate=water, shown=lerp(shown, np.minimum(water, shown.max()), unseen))
+    return replace(now.accept(sky, at_once), water=track, sure=sure, seen=rgb, colour=colour)
+
+
+def _water_of(now: Presence) -> MaskTrack:
+    return now.water or MaskTrack(estimate=np.zeros_like(now.shown), shown=np.zeros_like(now.shown))
 
 
 def _is_same_sky(now: Presence, probability: Plane, rgb: Plane) -> bool:
@@ -315,12 +316,11 @@ def _rate_sky(now: Presence) -> Plane:
     return np.asarray(rate)
 
 
-def _smooth_water(now: Presence) -> Plane | None:
+def _smooth_water(now: Presence) -> MaskTrack | None:
     """What moves before the water displaces it at once, but the reflection fades in and out as a whole."""
-    if now.water is None and now.latest_water is None:
+    if now.water is None:
         return None
-    shown = np.zeros_like(now.estimate) if now.water is None else now.water
-    latest = np.zeros_like(now.estimate) if now.latest_water is None else now.latest_water
+    shown, latest = now.water.shown, now.water.estimate
     level = float(lerp(shown.max(), latest.max(), _SMOOTHING.slow_rate))
     if level <= _SMOOTHING.faintest_water:
         return None
@@ -328,7 +328,7 @@ def _smooth_water(now: Presence) -> Plane | None:
     if latest.any():
         target = latest / max(float(latest.max()), 1e-6)
         shape = lerp(shape, target, np.maximum(now.stirred * (target < shape), _SMOOTHING.rate))
-    return shape * (level / float(shape.max()))
+    return replace(now.water, shown=shape * (level / float(shape.max())))
 
 
 def _decide(now: Presence, elapsed_s: float) -> Presence:

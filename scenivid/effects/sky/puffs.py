@@ -247,7 +247,7 @@ def _bud(rng: np.random.Generator, parents: Spheres) -> tuple[Spheres, Values]:
     return np.column_stack([parents[:, :3] + outward * reach, radii]), outward
 
 
-def _daylight(spheres: Spheres, lobes: Spheres, sun: float) -> tuple[Values, Values]:
+def _daylight(spheres: Spheres, lobes: Spheres, sun: float) -> tuple[Values, Plane]:
     """Each sphere's light, and its depth within the lobes. A long path through them darkens it."""
     x, y, _, _ = spheres.T
     _, lobe_y, _, lobe_radius = lobes.T
@@ -277,7 +277,7 @@ def _towards_sun(points: Values, sun: float) -> Values:
 
 
 @kernel
-def _trace(spheres: Plane, lobes: Plane) -> tuple[Values, Values]:
+def _trace(spheres: Plane, lobes: Plane) -> tuple[Plane, Plane]:
     """The length of each sphere's path to the sun within the lobes, and its greatest depth in one.
 
     Args:
