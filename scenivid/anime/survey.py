@@ -5,9 +5,9 @@ Each view is measured by the estimators that a shot's first frame uses. The best
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
-from itertools import combinations
+from itertools import combinations, permutations
 from math import inf
 
 import numpy as np
@@ -87,7 +87,7 @@ class Survey:
         reaches, faded = _follow_heads(views)
         views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
         indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
-        groups = [[views[index] for index in group] for group in indices]
+        groups = [[views[index] for index in group] for group in _drop_obscured(indices, views, reaches)]
         groups = [group for group in groups if any(view.is_confirmed for view in group)]
         groups.sort(key=lambda group: -sum(map(_weigh, group)))
         best = [max(group, key=_weigh) for group in groups]
@@ -177,6 +177,22 @@ def _follow_heads(views: Sequence[FaceView]) -> tuple[dict[tuple[int, int], floa
         elif min(dim.quality, lit.quality) < _UNCLEAR:
             reaches[first, second] = _TURNED
     return reaches, faded
+
+
+def _drop_obscured(
+    groups: Sequence[list[int]], views: Sequence[FaceView], pairs: Collection[tuple[int, int]]
+) -> list[list[int]]:
+    """Leave out an unclear head that appears only in somebody's place. It may be theirs, behind a hand."""
+    owners = {index: number for number, group in enumerate(groups) for index in group}
+    best = [max(views[index].quality for index in group) for group in groups]
+    times = [{views[index].time_s for index in group} for group in groups]
+    obscured = {
+        one
+        for pair in pairs
+        for one, other in permutations(owners[index] for index in pair)
+        if best[one] < _UNCLEAR <= best[other] and times[one].isdisjoint(times[other])
+    }
+    return [group for number, group in enumerate(groups) if number not in obscured]
 
 
 def _weigh(view: FaceView) -> float:

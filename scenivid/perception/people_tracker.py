@@ -18,6 +18,7 @@ from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.roster import Appearance, KnownPerson, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
+from scenivid.perception.faces.traits import CLEAR_VIEW, rate_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -156,7 +157,12 @@ class PeopleTracker:
         if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
             is_doubted = person.doubt or seen.replaced or known.doubt.max() > _IN_DOUBT
             if self.roster and (role is None or is_doubted):
-                role = match_person(self.roster, Appearance.read(head, seen.visibility.mesh.on), taken, role)
+                has_mesh = seen.visibility.mesh.on
+                match = match_person(self.roster, Appearance.read(head, has_mesh), taken, role)
+                is_clear = has_mesh and rate_view(head) > CLEAR_VIEW
+                # A covered face may resemble nobody, and is still the same person's.
+                if match is not None or is_clear or person.doubt or role in taken:
+                    role = match
                 known = known.adopt(None if role is None else self.roster[role].accessories)
                 if role is not None and role == person.role:
                     known = known.recognize()

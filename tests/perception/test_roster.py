@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from scenivid.anime.survey import _follow_heads
+from scenivid.anime.survey import _drop_obscured, _follow_heads
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
 from scenivid.perception.person import HeadPlace
@@ -127,3 +127,13 @@ def test_the_survey_follows_a_head_through_a_turn_and_a_fade(changes, reach, fad
     }
     views = [SimpleNamespace(**values) for values in (first, first | {"time_s": 0.5} | changes)]
     assert _follow_heads(views) == ({(0, 1): reach} if reach else {}, faded)
+
+
+@pytest.mark.parametrize(
+    ("quality", "time_s", "pairs", "is_kept"),
+    [(0, 2, [(1, 2)], False), (1, 2, [(1, 2)], True), (0, 0, [(1, 2)], True), (0, 2, [], True)],
+    ids=["behind a hand", "a clear view", "a companion's profile", "elsewhere"],
+)
+def test_an_unclear_head_in_somebodys_place_is_no_second_person(quality, time_s, pairs, is_kept):
+    views = [SimpleNamespace(quality=one, time_s=time) for one, time in ((1, 0), (1, 1), (quality, time_s))]
+    assert _drop_obscured([[0, 1], [2]], views, pairs) == [[0, 1]] + is_kept * [[2]]

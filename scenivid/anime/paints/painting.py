@@ -26,6 +26,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.colours import PersonColours
+from scenivid.perception.faces.traits import CLEAR_VIEW, rate_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
@@ -177,9 +178,13 @@ class PaintMixer:
             if one.number in moved.persons
         }
         waited_s = moved.waited_s + elapsed_s
-        # A face can become another person's without a detected cut.
-        recast = {one.number: seen.replaced for one, seen in cast.people.with_faces}
-        is_changing = handover.light or handover.content or any(recast.values())
+        # A face can become another person's without a detected cut. If it isn't clear, a hand may cover it.
+        recast = {
+            one.number: seen.replaced
+            for one, seen in cast.people.with_faces
+            if seen.replaced and rate_view(cast.people.head(seen.track.number, frame.canvas)) > CLEAR_VIEW
+        }
+        is_changing = handover.light or handover.content or recast
         if waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):
             persons |= self._measure(persons, cast, frame)
             waited_s = 0.0
