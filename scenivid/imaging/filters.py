@@ -49,7 +49,8 @@ def sobel_magnitude(image: Plane) -> Plane:
 def to_uint8(plane: Plane | Grey, gain: float = 255, offset: float = 0) -> Grey:
     """`plane * gain + offset`, rounded and clamped to 8 bits. That of a tensor is copied to the host."""
     if is_tensor(plane):
-        return to_host((plane * gain + offset).round().clamp(0, 255).byte())
+        levels: Any = plane * gain + offset
+        return np.asarray(to_host(levels.round().clamp(0, 255).byte()), np.uint8)
     return np.asarray(cv.addWeighted(plane, gain, plane, 0, offset, dtype=cv2.CV_8U), np.uint8)
 
 

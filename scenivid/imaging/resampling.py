@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -26,7 +26,7 @@ def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
         return plane
     smaller = AREA_FACTOR * size[0] <= plane.shape[0] and AREA_FACTOR * size[1] <= plane.shape[1]
     if is_tensor(plane):
-        return resize_plane(plane, size, "area" if smaller else "bilinear")
+        return cast(Plane, resize_plane(plane, size, "area" if smaller else "bilinear"))
     how = cv2.INTER_AREA if smaller else cv2.INTER_LINEAR
     other: Plane = cv.resize(plane, (size[1], size[0]), interpolation=how)
     return other
@@ -50,7 +50,7 @@ def halve(plane: NDArray[Any]) -> NDArray[Any]:
     """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
     plane = pad_to_even(plane)
     if is_tensor(plane):
-        return resize_plane(plane, [side // 2 for side in plane.shape], "area")
+        return cast(Plane, resize_plane(plane, [side // 2 for side in plane.shape], "area"))
     # At this factor both methods take the same means, and for floats the linear one is faster.
     how = cv2.INTER_LINEAR if plane.dtype == np.float32 else cv2.INTER_AREA
     return cv2.resize(plane, (plane.shape[1] // 2, plane.shape[0] // 2), interpolation=how)
