@@ -19,7 +19,7 @@ from scenivid import frames
 from scenivid.options import DEFAULT_STYLE
 
 START_S = Fraction(10, 24)
-DURATION_S = 2
+DURATION_S = Fraction(46, 24)
 CROP = np.s_[:, 150:790]
 """The rows and columns that are shown of a frame of 800×332 pixels."""
 GAP = 8

@@ -230,10 +230,10 @@ def _headline(results: Results) -> str:
 
 
 def _conditions(results: Results) -> str:
+    sections = {name: results[name] for name in SECTION_FRAMES if name in results}
     rows = [
         [f"`{name}`", one.commit, str(one.frames or "all"), f"{one.load:.2f}", f"{one.seconds / 60:.1f}"]
-        for name, one in results.items()
-        if name in SECTION_FRAMES
+        for name, one in sections.items()
     ]
-    machines = sorted({f"Machine: {one.machine}." for one in results.values()})
+    machines = sorted({f"Machine: {one.machine}." for one in sections.values()})
     return "\n\n".join([*machines, _markdown(["Section", "Commit", "Frames", "Load", "Minutes"], rows)])

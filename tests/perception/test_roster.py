@@ -1,14 +1,16 @@
 """Grouping views into people, and matching a face to them. Appearances are points on a line."""
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 
 from scenivid.anime.survey import _drop_obscured, _follow_heads
+from scenivid.perception import people_tracker
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
-from scenivid.perception.person import HeadPlace
+from scenivid.perception.person import HeadPlace, Person
 
 
 def at(place, pose=0.0):
@@ -137,3 +139,18 @@ def test_the_survey_follows_a_head_through_a_turn_and_a_fade(changes, reach, fad
 def test_an_unclear_head_in_somebodys_place_is_no_second_person(quality, time_s, pairs, is_kept):
     views = [SimpleNamespace(quality=one, time_s=time) for one, time in ((1, 0), (1, 1), (quality, time_s))]
     assert _drop_obscured([[0, 1], [2]], views, pairs) == [[0, 1]] + is_kept * [[2]]
+
+
+@pytest.mark.parametrize(
+    ("place", "clarity", "doubt", "role"),
+    [(9, 0.2, 0, 0), (9, 1, 0, None), (9, 0.2, 0.9, None), (3, 0.2, 0, 1)],
+    ids=["behind a hand", "a stranger", "after an absence", "another known person"],
+)
+def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, place, clarity, doubt, role):
+    monkeypatch.setattr(Appearance, "read", lambda *_: at(place))
+    monkeypatch.setattr(Accessories, "add_view", lambda known, *_: known)
+    monkeypatch.setattr(people_tracker, "rate_view", lambda _: clarity)
+    tracker = people_tracker.PeopleTracker(None, None, roster(0, 3))
+    seen = Mock(replaced=0.5, track=Mock(slip=None))
+    person = Person(0, None, doubt=doubt, role=0)
+    assert tracker._examine(person, seen, None, people_tracker.People(), ()).role == role
