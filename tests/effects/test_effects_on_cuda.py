@@ -17,6 +17,7 @@ from scenivid.perception.sky import SkyDetection
 from scenivid.pixels import Clip
 from scenivid.stages.composite.tensors import download_clip, upload_canvas
 
+pytestmark = pytest.mark.torch
 SIZE = 180, 320
 CLEAR, IS_SKY = blue_sky(*SIZE)
 
