@@ -18,7 +18,7 @@ from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.roster import Appearance, KnownPerson, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
-from scenivid.perception.faces.traits import CLEAR_VIEW, rate_view
+from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -159,7 +159,7 @@ class PeopleTracker:
             if self.roster and (role is None or is_doubted):
                 has_mesh = seen.visibility.mesh.on
                 match = match_person(self.roster, Appearance.read(head, has_mesh), taken, role)
-                is_clear = has_mesh and rate_view(head) > CLEAR_VIEW
+                is_clear = has_mesh and is_clear_view(head)
                 # A covered face may resemble nobody, and is still the same person's.
                 if match is not None or is_clear or person.doubt or role in taken:
                     role = match

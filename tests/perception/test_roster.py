@@ -8,6 +8,7 @@ import pytest
 
 from scenivid.anime.survey import _drop_obscured, _follow_heads
 from scenivid.perception import people_tracker
+from scenivid.perception.faces import traits
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
 from scenivid.perception.person import HeadPlace, Person
@@ -149,7 +150,7 @@ def test_an_unclear_head_in_somebodys_place_is_no_second_person(quality, time_s,
 def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, place, clarity, doubt, role):
     monkeypatch.setattr(Appearance, "read", lambda *_: at(place))
     monkeypatch.setattr(Accessories, "add_view", lambda known, *_: known)
-    monkeypatch.setattr(people_tracker, "rate_view", lambda _: clarity)
+    monkeypatch.setattr(traits, "rate_view", lambda _: clarity)
     tracker = people_tracker.PeopleTracker(None, None, roster(0, 3))
     seen = Mock(replaced=0.5, track=Mock(slip=None))
     person = Person(0, None, doubt=doubt, role=0)

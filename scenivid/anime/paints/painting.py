@@ -26,7 +26,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.colours import PersonColours
-from scenivid.perception.faces.traits import CLEAR_VIEW, rate_view
+from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
@@ -182,7 +182,7 @@ class PaintMixer:
         recast = {
             one.number: seen.replaced
             for one, seen in cast.people.with_faces
-            if seen.replaced and rate_view(cast.people.head(seen.track.number, frame.canvas)) > CLEAR_VIEW
+            if seen.replaced and is_clear_view(cast.people.head(seen.track.number, frame.canvas))
         }
         is_changing = handover.light or handover.content or recast
         if waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):

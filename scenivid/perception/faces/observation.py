@@ -16,13 +16,7 @@ from scenivid.perception.faces.head import Head, parser_view, regrid
 from scenivid.perception.faces.headwear import Headwear, update_headwear
 from scenivid.perception.faces.identity import Identity, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack
-from scenivid.perception.faces.traits import (
-    CLEAR_VIEW,
-    FaceTraits,
-    hand_over_traits,
-    rate_view,
-    update_traits,
-)
+from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, is_clear_view, update_traits
 from scenivid.perception.faces.visibility import Visibility, check_visibility, trusts_mesh
 from scenivid.perception.people import PeopleModels
 
@@ -147,7 +141,7 @@ def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
 
 def _check_identity(seen: Observation, head: Head, handover: Handover, elapsed_s: float) -> Observation:
     is_new_view = not seen.track.is_unchanged and all(part.on for part in seen.visibility.features)
-    look = read_appearance(head.face, head.frame) if is_new_view and rate_view(head) > CLEAR_VIEW else None
+    look = read_appearance(head.face, head.frame) if is_new_view and is_clear_view(head) else None
     identity = seen.identity
     if identity is not None:
         identity = identity.after(look, elapsed_s)

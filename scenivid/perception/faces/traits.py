@@ -33,7 +33,7 @@ _NEARER = 1.5  # a face that has grown by this factor is measured again
 _GOOD_OPENING = (0.6, 0.85)  # of the eyes, as a share of the usual
 _GOOD_YAW = (0.7, 0.3)  # radians
 _GOOD_VIEW = (0.7, 0.9)  # the share of the mesh that nothing covers
-CLEAR_VIEW = 0.6  # the `rate_view` from which a face can prove to be another person's
+_CLEAR_VIEW = 0.6  # the `rate_view` from which a face can prove to be another person's
 _RESOLVED = (22, 42)  # the `Face.unit` at which creases show
 _IRIS_RESOLVED = (20, 32)  # the same for the colour of an iris
 
@@ -172,6 +172,11 @@ def rate_view(head: Head) -> float:
     """1 for a frontal, uncovered face, and 0 for one whose traits can't be measured."""
     uncovered = ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
     return float(ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered)
+
+
+def is_clear_view(head: Head) -> bool:
+    """Whether a changed face can be taken for another person's, rather than for a turned or covered one."""
+    return rate_view(head) > _CLEAR_VIEW
 
 
 def _measure(head: Head) -> FaceTraits:
