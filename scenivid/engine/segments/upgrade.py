@@ -39,10 +39,10 @@ CONVERTED_TO = "converted_to"
 _UNCHANGED_SINCE = {
     "cels": 8,
     "flats": 9,
-    "faces": 11,
+    "faces": 12,
     "only": 7,
     "onnx": 6,
-    "sky": 11,
+    "sky": 12,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
