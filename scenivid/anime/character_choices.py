@@ -21,6 +21,27 @@ NAMED_VALUES: dict[str, tuple[str, ...]] = {
     "glasses": get_args(Glasses),
 }
 """The values of the keys that aren't colours."""
+_HAIR_COLOURS = {
+    "blond": "#e3c07b",
+    "blonde": "#e3c07b",
+    "platinum": "#ece4cf",
+    "platinum blond": "#ece4cf",
+    "platinum blonde": "#ece4cf",
+    "strawberry blond": "#dc9f6b",
+    "strawberry blonde": "#dc9f6b",
+    "dark blond": "#b08d57",
+    "dark blonde": "#b08d57",
+    "light brown": "#8c6544",
+    "brunet": "#54392a",
+    "brunette": "#54392a",
+    "dark brown": "#402c22",
+    "chestnut": "#74432b",
+    "auburn": "#8a3a24",
+    "ginger": "#c8642a",
+    "redhead": "#b84a24",
+    "copper": "#b8622f",
+}
+"""The usual words for hair that CSS lacks."""
 
 
 @dataclass(frozen=True)
@@ -33,6 +54,8 @@ class CharacterChoices:
     design: Design | None = None
     beard: Beard | None = None
     glasses: Glasses | None = None
+    lips: Rgb | Literal["none"] | None = None
+    """The colour of lipstick, or "none" for bare lips."""
 
     @classmethod
     def parse(cls, text: str) -> CharacterChoices:
@@ -50,19 +73,29 @@ class CharacterChoices:
                 raise ConfigError(f"unknown key {key!r}; known keys: {', '.join(keys)}")
             if key in values:
                 raise ConfigError(f"{key} is given twice in {text!r}; repeat the option for each face")
-            values[key] = _parse_name(key, value) if key in NAMED_VALUES else _parse_colour(key, value)
+            values[key] = _parse_value(key, value)
         return cls(**values)
 
     def __str__(self) -> str:
         """The form that `parse` reads."""
         chosen = {key: value for key, value in vars(self).items() if value is not None}
         return ",".join(
-            f"{key}={one if key in NAMED_VALUES else _format_colour(one)}" for key, one in chosen.items()
+            f"{key}={one if isinstance(one, str) else _format_colour(one)}" for key, one in chosen.items()
         )
 
     def __or__(self, other: CharacterChoices) -> CharacterChoices:
         """Override these choices with those that `other` makes."""
         return replace(self, **{key: value for key, value in vars(other).items() if value is not None})
+
+
+def _parse_value(key: str, text: str) -> str | Rgb:
+    if key in NAMED_VALUES:
+        return _parse_name(key, text)
+    if key == "lips" and text == "none":
+        return text
+    if key == "hair":
+        text = _HAIR_COLOURS.get(" ".join(text.replace("-", " ").split()), text)
+    return _parse_colour(key, text)
 
 
 def _parse_name(key: str, text: str) -> str:
@@ -81,7 +114,8 @@ def _parse_colour(key: str, text: str) -> Rgb:
         red, green, blue = list(ImageColor.getrgb(f"#{code[1]}" if code else text.replace(" ", "")))
     except ValueError as exc:
         forms = "#RRGGBB, #RGB or a CSS name, such as #8D5A3C or teal"
-        raise ConfigError(f"{key} must be a colour as {forms}, got {text!r}") from exc
+        others = {"hair": ", or a word such as blonde, brunette or ginger", "lips": ", or none"}.get(key, "")
+        raise ConfigError(f"{key} must be a colour as {forms}{others}, got {text!r}") from exc
     return red / 255, green / 255, blue / 255
 
 
