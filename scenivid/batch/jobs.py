@@ -70,10 +70,13 @@ class Result:
     """Why the job failed or was skipped; for a job that is done, the notes of its report."""
     frames: int
     seconds: float
+    characters: tuple[str, ...] = ()
+    """As in `Report`; those of a skipped job come from its record."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the fields as JSON-serializable values."""
-        return {**vars(self), "source": str(self.source), "output": str(self.output)}
+        paths = {"source": str(self.source), "output": str(self.output)}
+        return {**vars(self), **paths, "characters": list(self.characters)}
 
 
 LockCheck = Callable[[], None]
@@ -266,7 +269,7 @@ class JobRunner:
             if not interrupted or existing == record.before:
                 skipped = _skip_existing(job, record_file, record, current)
                 if not (record.lacks_faces and _has_face_models()):
-                    return skipped
+                    return replace(skipped, characters=record.characters)
             elif not job.output.is_dir():  # the process was killed just after renaming the finished output
                 write_record(record_file, JobRecord(done=current, size=job.output.stat().st_size))
                 return _skipped(job, "already exists")
@@ -293,8 +296,10 @@ class JobRunner:
             raise
         size = job.output.stat().st_size if job.output.is_file() else 0
         lacks_faces = any(Note.NO_FACE_MODELS in note for note in report.notes)
-        write_record(record_file, JobRecord(current, report.frames, size, lacks_faces=lacks_faces))
-        return Result(job.source, job.output, "done", " ".join(report.notes), report.frames, report.seconds)
+        done = JobRecord(current, report.frames, size, lacks_faces=lacks_faces, characters=report.characters)
+        write_record(record_file, done)
+        notes = " ".join(report.notes)
+        return Result(job.source, job.output, "done", notes, report.frames, report.seconds, report.characters)
 
     def _fingerprint(self, job: Job, recorded: Fingerprint | None) -> Fingerprint:
         style = job.settings.style

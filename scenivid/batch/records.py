@@ -38,6 +38,8 @@ class JobRecord:
     """`output_digest` of the output path at the time when that run started."""
     lacks_faces: bool = False
     """Whether the finished output needed the face models, and was made without them."""
+    characters: tuple[str, ...] = ()
+    """`Report.characters` of the finished output."""
 
     def is_intact(self, output: Path) -> bool:
         """Whether `output` still has the recorded size, or for a folder, the recorded number of frames."""
@@ -65,6 +67,7 @@ def read_record(path: Path) -> JobRecord:
             raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):
             values[name] = upgrade.read_recorded_fingerprint(values[name]) if values[name] else None
+        values["characters"] = tuple(values.get("characters", ()))
         return JobRecord(**values)
     except (OSError, ValueError, TypeError, KeyError, RecursionError):
         return JobRecord()
@@ -73,7 +76,10 @@ def read_record(path: Path) -> JobRecord:
 def write_record(path: Path, record: JobRecord) -> None:
     """Write a record atomically, or raise `OSError`."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    atomic.write_json(path, {"version": VERSION, **asdict(record)})
+    values = {"version": VERSION, **asdict(record)}
+    if not record.characters:
+        del values["characters"]  # earlier releases ignore a record with an unknown key
+    atomic.write_json(path, values)
 
 
 def output_digest(output: Path) -> str:
