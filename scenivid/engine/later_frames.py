@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Generator
-from contextlib import closing
 from fractions import Fraction
 from math import ceil
 from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.engine.request import Request
+from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.consistency import working_size
+from scenivid.pixels import Clip
 from scenivid.video.random_access import frame_index_at
-from scenivid.video.sampling import read_frames
+from scenivid.video.reading.reader import VideoReader
+from scenivid.video.sampling import read_frames, should_seek
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.fades import LaterFrames
@@ -26,15 +29,68 @@ def read_later_frames(request: Request) -> LaterFrames | None:
     source = request.reader or request.origin
     if source is None or source.seconds is None:
         return None
-    info, settings = source.info, request.settings
-    frames = len(source.seconds)
-    size = working_size(info.height, info.width, ANALYSIS_SIDE)
+    return _LookAhead(source, request.settings)
 
-    def read(pts: Fraction) -> Generator[tuple[Fraction, Canvas], None, None]:
-        first = frame_index_at(source, pts) + 1
-        indices = range(first, min(first + ceil(_LONGEST_S * info.rate_hz), frames))
-        with closing(read_frames(source, indices, size, settings.reading, settings.lut)) as clips:
-            for _, clip in clips:
-                yield clip.pts[0], Canvas.of(clip)
 
-    return read
+class _LookAhead:
+    """Reads on from one call to the next, so that a run's look-aheads decode no frame twice."""
+
+    def __init__(self, source: VideoReader, settings: RunSettings) -> None:
+        assert source.seconds is not None
+        self._source = source
+        self._settings = settings
+        self._frames = len(source.seconds)
+        self._lock = threading.RLock()  # another thread may close the source
+        self._clips: Generator[tuple[int, Clip], None, None] | None = None
+        self._current = 0
+        """The index of the frame from which the last call looked ahead."""
+        self._last = 0
+        """The index of the frame that was read last."""
+        self._ahead: dict[int, Clip] = {}
+        """The frames that were read after `_current`, since the next shot may begin among them."""
+
+    def __call__(self, pts: Fraction) -> Generator[tuple[Fraction, Canvas], None, None]:
+        current = frame_index_at(self._source, pts)
+        stop = min(current + 1 + ceil(_LONGEST_S * self._source.info.rate_hz), self._frames)
+        self._move_to(current)
+        try:
+            for index in range(current + 1, stop):
+                if (clip := self._read(index)) is not None:
+                    yield clip.pts[0], Canvas.of(clip)
+        finally:
+            if not self._source.is_reading:  # as in a preview, where nothing would close the reader later
+                self._close()
+
+    def _move_to(self, current: int) -> None:
+        with self._lock:
+            if current < self._current or should_seek(self._source, self._last, current):
+                self._close()
+            self._current = current
+            self._ahead = {index: clip for index, clip in self._ahead.items() if index > current}
+
+    def _read(self, wanted: int) -> Clip | None:
+        with self._lock:
+            clips = self._clips or self._open()
+            while self._last < wanted:
+                self._last, clip = next(clips, (self._frames, None))
+                if clip is not None and self._last > self._current:
+                    self._ahead[self._last] = clip
+            return self._ahead.get(wanted)
+
+    def _open(self) -> Generator[tuple[int, Clip], None, None]:
+        info, settings = self._source.info, self._settings
+        size = working_size(info.height, info.width, ANALYSIS_SIDE)
+        # The current frame is included, because the next one is deinterlaced with it.
+        indices = range(self._current, self._frames)
+        self._clips = read_frames(self._source, indices, size, settings.reading, settings.lut)
+        self._last = self._current
+        if self._source.is_reading:
+            self._source.companions.callback(self._close)
+        return self._clips
+
+    def _close(self) -> None:
+        with self._lock:
+            if self._clips is not None:
+                self._clips.close()
+            self._clips = None
+            self._ahead = {}

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_right
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import pairwise
-from math import inf
 from pathlib import Path
+
+from av.video.frame import VideoFrame
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip
 from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.open import VideoScan, open_scanned, open_video
-from scenivid.video.random_access import SEEK_DISTANCE
-from scenivid.video.reading.images.stills import images_reader
+from scenivid.video.open import open_video
+from scenivid.video.random_access import SEEK_DISTANCE, frame_index_at
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images.stills import listed_images_reader
+from scenivid.video.reading.pyav_reader import PyavSource, reader_from_frames
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -27,12 +30,8 @@ def spread_frames(source: VideoReader, count: int) -> list[int]:
     middles = [int((part + 0.5) * length) for part in range(count)]
     if (timeline := source.timeline) is None or length <= SEEK_DISTANCE:
         return middles
-    chosen = []
-    for middle in middles:
-        keys = timeline.keys_before(timeline.pts[middle])
-        key = bisect_left(timeline.pts, keys[-1]) if keys else 0
-        chosen.append(key if middle - key < length / 2 else middle)
-    return chosen
+    keys = map(timeline.seek_index, middles)
+    return [key if middle - key < length / 2 else middle for middle, key in zip(middles, keys, strict=True)]
 
 
 def read_frames(
@@ -44,40 +43,57 @@ def read_frames(
 ) -> Generator[tuple[int, Clip], None, None]:
     """Yield each frame with its index, in SDR and at this size. Those that can't be read are left out.
 
+    One call decodes a video at most once, and doesn't list a folder. Another call begins again at a keyframe,
+    which may be the first frame.
+
     Args:
         source: any reader of a file or an image sequence. It may be closed, and its range doesn't matter.
         indices: increasing.
     """
+    if not indices:
+        return
     settings = replace(settings, on_error="skip", strict=False, keep_profiles=False)
     colour = ColourConversion(source.info, lut=lut)
-    seeks = bool(source.info.names or (source.timeline and source.timeline.seeks))
-    distance = 1 if source.info.names else SEEK_DISTANCE
-    for run in _split_runs(indices, distance if seeks else inf):
-        window = range(run[0] if seeks else 0, run[-1] + 1)
-        with suppress(InputError), _open(source, window, settings) as reader:
-            reader.size = size
-            selected = {index - window.start for index in run}
-            clips = reader.sdr_frames_at(selected)
-            if colour.changes:
-                clips = (
-                    colour.before(clip) for index, clip in enumerate(reader.clips(1)) if index in selected
-                )
-            yield from zip(run, clips, strict=False)
+    wanted = set(indices)
+    with suppress(InputError), _open(source, indices, settings) as reader:
+        reader.size = size
+        for clip in map(colour.before, reader.clips(1)) if colour.changes else reader.sdr_clips(1):
+            index = frame_index_at(source, clip.pts[0])
+            if index in wanted:
+                yield index, clip
+            if index >= indices[-1]:
+                return
 
 
-def _split_runs(indices: Sequence[int], distance: float) -> Iterator[Sequence[int]]:
-    """Split the indices at each gap that is longer than `distance`."""
-    starts = [at for at, (last, index) in enumerate(pairwise(indices), 1) if index - last > distance]
-    for start, stop in pairwise([0, *starts, len(indices)]):
-        if start < stop:
-            yield indices[start:stop]
-
-
-def _open(source: VideoReader, frames: range, settings: ReadSettings) -> VideoReader:
+def should_seek(source: VideoReader, last: int, index: int) -> bool:
+    """Whether seeking reaches frame `index` sooner than reading on from frame `last`."""
     if source.info.names:
-        return images_reader(source.info, frames, settings)
-    if (timeline := source.timeline) is None:  # an animated WebP, which can't seek
-        return open_video(source.info.path, how=settings)
-    start = timeline.seconds(frames.start)
-    duration = timeline.seconds(frames.stop - 1) - start + timeline.time_base
-    return open_scanned(VideoScan(source.info, timeline), start, None, settings, duration)
+        return index > last + 1
+    timeline = source.timeline
+    return timeline is not None and index > last + SEEK_DISTANCE and timeline.seek_index(index) > last + 1
+
+
+def _open(source: VideoReader, indices: Sequence[int], settings: ReadSettings) -> VideoReader:
+    """Open a reader of at least these frames."""
+    info, timeline = source.info, source.timeline
+    if info.names:
+        return listed_images_reader(info, indices, settings)
+    if timeline is None:  # an animated WebP, which can't seek
+        return open_video(info.path, how=settings)
+    video = PyavSource(info, timeline, settings)
+
+    def decode(diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        for run in _split_at_seeks(source, indices):
+            with suppress(InputError):
+                for frame in video.frames(range(run[0], run[-1] + 1), diagnostics):
+                    if bisect_right(timeline.pts, frame.pts or 0) - 1 in run:
+                        yield frame
+
+    reader = reader_from_frames(decode, info, "pyav", len(indices), ReadDiagnostics(info.path))
+    reader.profile = source.profile
+    return reader
+
+
+def _split_at_seeks(source: VideoReader, indices: Sequence[int]) -> Iterator[Sequence[int]]:
+    starts = [at for at, (last, index) in enumerate(pairwise(indices), 1) if should_seek(source, last, index)]
+    return (indices[start:stop] for start, stop in pairwise([0, *starts, len(indices)]))

@@ -6,6 +6,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ import numpy as np
 import numpy.typing as npt
 from av.container import InputContainer
 from av.error import FFmpegError
+from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
@@ -41,6 +43,7 @@ def decode(
     path: Path,
     clock: StreamClock | None = None,
     failed: Callable[[], None] | None = None,
+    key: int | None = None,
 ) -> Iterator[VideoFrame]:
     """Decode frames from the container's current position.
 
@@ -49,11 +52,14 @@ def decode(
         clock: corrects the file's timestamp discontinuities.
         failed: called for each packet after the first keyframe that can't be decoded. Such packets are
             skipped either way.
+        key: the timestamp of a keyframe. Decoding begins there, and yields nothing if that is already past.
 
     Raises:
         InputError: demuxing fails before the first keyframe, or without `failed`.
     """
     packets = make_continuous(packets_of(container, stream), clock or StreamClock())
+    if key is not None:
+        packets = _from_keyframe(packets, key)
     decoder = decoder_of(stream)
     started = decoder.codec.intra_only  # every packet is then decodable by itself
     while True:
@@ -79,6 +85,12 @@ def decode(
             continue
         started = started or packet.is_keyframe or bool(frames)
         yield from frames
+
+
+def _from_keyframe(packets: Iterator[Packet[Any]], key: int) -> Iterator[Packet[Any]]:
+    first = next((packet for packet in packets if packet.is_keyframe and (packet.pts or 0) >= key), None)
+    if first is not None and first.pts == key:
+        yield from chain([first], packets)
 
 
 _MIN_MOVING_PAIRS = 20

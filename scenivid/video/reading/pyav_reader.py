@@ -123,16 +123,18 @@ class PyavSource:
         stream.codec_context.options = decoder_options(stream, self.settings.max_pixels)
         return stream
 
-    def _decode(self, container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
-        return decode(container, stream, self.info.path, self.timeline.clock, lambda: None)
+    def _decode(
+        self, container: InputContainer, stream: VideoStream, key: int | None = None
+    ) -> Iterator[VideoFrame]:
+        return decode(container, stream, self.info.path, self.timeline.clock, lambda: None, key)
 
     def _seek(self, container: InputContainer, stream: VideoStream, first: int) -> Iterator[VideoFrame]:
-        """Decode from a keyframe at or before the timestamp `first`."""
+        """Decode from the last keyframe at or before the timestamp `first`."""
         keys = self.timeline.keys_before(first)
-        # Demuxers seek by dts, which may lead into the next GOP: then start earlier.
-        for key in (keys[-1], keys[max(0, len(keys) - 4)], keys[0]):
-            container.seek(key, stream=stream)
-            frames = self._decode(container, stream)
+        # Demuxers seek by dts, which may lead into the next GOP: then demux from an earlier one.
+        for earlier in (keys[-1], keys[max(0, len(keys) - 4)], keys[0]):
+            container.seek(earlier, stream=stream)
+            frames = self._decode(container, stream, keys[-1])
             head = next(frames, None)
             if head is not None and head.pts is not None and head.pts <= first:
                 yield head

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Generator, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from functools import partial
 from typing import Any, Self
 
@@ -72,6 +72,8 @@ class VideoReader:
         """The timestamps of a whole video file, with which it can be opened again cheaply."""
         self.size: tuple[int, int] | None = None
         """Height and width to which frames are scaled, if it is set before reading."""
+        self.companions = ExitStack()
+        """Other readers of the same source, which are closed with this one."""
         self._diagnostics = self._known
         self._ahead: ReadAhead[Any] | None = None
 
@@ -124,8 +126,14 @@ class VideoReader:
         diagnostics = self._diagnostics
         return self._seeks and not diagnostics.stateful and not diagnostics.frames_lost
 
+    @property
+    def is_reading(self) -> bool:
+        """Whether reading has begun, and `close` is still to come."""
+        return self._ahead is not None
+
     def close(self) -> None:
         """Stop and join the thread; safe to call twice."""
+        self.companions.close()
         if self._ahead is not None:
             self._ahead.close()
             self._ahead = None

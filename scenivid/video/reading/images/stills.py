@@ -126,7 +126,6 @@ def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
 
 def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> VideoReader:
     """Read the frames `window` of the folder (or single image) `info.path`."""
-    folder = info.path if info.path.is_dir() else info.path.parent
     initial = ReadDiagnostics(info.path, settings.strict)
     if absent := missing_numbers([info.names[index] for index in window]):
         initial.note(absent)
@@ -138,8 +137,28 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
         order = "dates" if read_dates(info.names) else "names"
         initial.note(f"the pattern matches {description}: they are joined in the order of their {order}")
 
+    def report_added_frames(diagnostics: ReadDiagnostics) -> None:
+        """Report frames that another program has added in the meantime."""
+        if window.stop < len(info.names) or info.path.is_file():
+            return
+        added = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
+        if added:
+            frames = "1 frame was" if added == 1 else f"{added} frames were"
+            diagnostics.loss(f"{frames} added to the folder while it was being read: run again", added)
+
+    reader = listed_images_reader(info, window, settings, initial)
+    reader.ended = report_added_frames
+    return reader
+
+
+def listed_images_reader(
+    info: VideoInfo, indices: Sequence[int], settings: ReadSettings, initial: ReadDiagnostics | None = None
+) -> VideoReader:
+    """Read these frames of `info.names`, without listing their folder."""
+    folder = info.path if info.path.is_dir() else info.path.parent
+
     def read_frames(diagnostics: ReadDiagnostics) -> Iterator[tuple[int, npt.NDArray[Any]]]:
-        for index in window:
+        for index in indices:
             try:
                 yield index, _read_frame(folder / info.names[index], info, settings.max_pixels)
             except InputError as exc:
@@ -150,17 +169,7 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         return (_make_clip(list(group), info) for group in batched(read_frames(diagnostics), batch))
 
-    def report_added_frames(diagnostics: ReadDiagnostics) -> None:
-        """Report frames that another program has added in the meantime."""
-        if window.stop < len(info.names) or info.path.is_file():
-            return
-        added = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
-        if added:
-            frames = "1 frame was" if added == 1 else f"{added} frames were"
-            diagnostics.loss(f"{frames} added to the folder while it was being read: run again", added)
-
-    reader = VideoReader(info, "images", len(window), produce, initial, settings.strict, seeks=True)
-    reader.ended = report_added_frames
+    reader = VideoReader(info, "images", len(indices), produce, initial, settings.strict, seeks=True)
     reader.seconds = np.arange(len(info.names)) / float(info.rate_hz)
     return reader
 

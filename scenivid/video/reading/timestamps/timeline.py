@@ -70,6 +70,11 @@ class Timeline:
         """Return the timestamps of the keyframes at or before `pts`, in increasing order."""
         return self.keys[: bisect_right(self.keys, pts)]
 
+    def seek_index(self, index: int) -> int:
+        """The index of the frame from which frame `index` is decoded: its keyframe, or else 0."""
+        count = bisect_right(self.keys, self.pts[index]) if self.seeks else 0
+        return bisect_left(self.pts, self.keys[count - 1]) if count else 0
+
 
 def format_seconds(seconds: Fraction) -> str:
     """Format seconds to three decimals, rounding down, so that `--duration` excludes a frame at that time."""
