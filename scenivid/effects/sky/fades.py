@@ -50,6 +50,57 @@ _LARGEST_STEP = 0.3
 """A frame whose highlights are brighter by more than this begins another shot."""
 
 
+@dataclass(frozen=True)
+class Opening:
+    """The first frame of a shot, also after black. No fade-in follows."""
+
+
+@dataclass(frozen=True, eq=False)
+class ForeseenOpening:
+    """The first frame of a fade-in whose end the look-ahead has seen."""
+
+    ending: Canvas
+    """The last frame of the fade-in. The first has too few levels to compose a sky from."""
+
+
+@dataclass(frozen=True, eq=False)
+class BlindOpening:
+    """The first frame of a dark shot in a source without look-ahead. It may fade in to an unknown level."""
+
+    first: Plane
+    """The levels with which the shot begins."""
+
+
+@dataclass(frozen=True, eq=False)
+class BlindFadeIn:
+    """The frames after a `BlindOpening`, until the light steadies."""
+
+    first: Plane
+
+
+@dataclass(frozen=True)
+class Running:
+    """Any other frame: the shot's full light is known."""
+
+
+Phase = Opening | ForeseenOpening | BlindOpening | BlindFadeIn | Running
+
+
+@dataclass(frozen=True)
+class Relighting:
+    """The fade causes the frame's `Handover`, which the sky therefore ignores."""
+
+    settled_s: float | None
+    """The last `Handover.settled_s` that the fade has caused."""
+
+
+@dataclass(frozen=True)
+class Relit:
+    """The frame's `Handover` is real, except for a `settled_s` that the fade has left behind."""
+
+    settled_s: float | None
+
+
 @dataclass(frozen=True, eq=False)
 class Fade:
     """The light of a shot after a frame."""
@@ -58,18 +109,10 @@ class Fade:
     """The `_QUANTILES` without the fade."""
     levels: Plane
     """Those of the frame."""
-    speed: float = 0.0
+    speed: float
     """Of its highlights, as a share of the lit ones in a second."""
-    first: Plane | None = None
-    """While a shot may be fading in to an unknown level, the levels with which it began."""
-    begins: bool = False
-    """Whether the frame is the first of a shot, also after black."""
-    is_relit: bool = False
-    """Whether the frame's `Handover` is caused by the fade."""
-    settled_s: float | None = None
-    """The `Handover.settled_s` that it has caused."""
-    ending: Canvas | None = None
-    """In the first frame of a fade-in, its last one. The first has too few levels to compose a sky from."""
+    phase: Phase
+    handover: Relighting | Relit
 
     @property
     def gain(self) -> float:
@@ -81,21 +124,24 @@ class Fade:
     @property
     def is_unsettled(self) -> bool:
         """Whether the shot is fading in, and its full light is unknown."""
-        return self.first is not None and (
-            self.first[-1] < _UNLIT or _has_brightened(self.first, self.levels)
-        )
+        if not isinstance(self.phase, BlindOpening | BlindFadeIn):
+            return False
+        return bool(self.phase.first[-1] < _UNLIT) or _has_brightened(self.phase.first, self.levels)
 
     def undo(self, scene: Scene) -> Scene:
         """The scene as it would be without the fade."""
-        lit = replace(scene, cut=True) if (self.begins or self.is_unsettled) and not scene.cut else scene
-        if self.is_relit:
+        begins = self.is_unsettled or isinstance(self.phase, Opening | ForeseenOpening | BlindOpening)
+        lit = replace(scene, cut=True) if begins and not scene.cut else scene
+        settled_s = scene.handover.settled_s
+        if isinstance(self.handover, Relighting):
             lit = replace(lit, handover=Handover())
-        elif self.settled_s is not None and self.settled_s == scene.handover.settled_s:
+        elif settled_s is not None and settled_s == self.handover.settled_s:
             lit = replace(lit, handover=replace(scene.handover, settled_s=None))
         source = scene.source
-        if self.ending is not None:
-            luma, *chroma = (resize(plane, source.size) for plane in (self.ending.luma, *self.ending.chroma))
-            return replace(lit, source=Canvas(luma, np.stack(chroma), self.ending.matrix))
+        if isinstance(self.phase, ForeseenOpening):
+            ending = self.phase.ending
+            luma, *chroma = (resize(plane, source.size) for plane in (ending.luma, *ending.chroma))
+            return replace(lit, source=Canvas(luma, np.stack(chroma), ending.matrix))
         # A tracker takes what is left of a change of brightness for motion, so here the gain is exact.
         gain = _measure_gain(self.levels, self.lit)
         if self.levels[-1] >= _BLACK and (self.gain < 1 or (gain < 1 and abs(self.speed) > max(_SPEEDS))):
@@ -126,25 +172,29 @@ def follow_fade(before: Fade | None, scene: Scene, elapsed_s: float, later: Late
     step = float((levels[-1] - before.levels[-1]) / lit[-1])
     speed = lerp(before.speed, step / elapsed_s, approach_share(elapsed_s, _SPEED_S))
     steadiness = ramp(abs(speed), *_SPEEDS)
-    first = None if steadiness else before.first
+    phase: Phase = Running()
+    if isinstance(before.phase, BlindOpening | BlindFadeIn) and not steadiness:
+        phase = BlindFadeIn(before.phase.first)
     is_faint = _measure_gain(levels, lit) < _FAINT
-    is_lingering = before.is_relit and bool(handover.content or handover.light or not steadiness)
-    is_relit = bool(is_faint or is_lingering)
-    share = 1.0 if handover.content and not is_relit else steadiness * approach_share(elapsed_s, _ADAPT_S)
-    settled_s = handover.settled_s if is_relit else before.settled_s
-    return Fade(lerp(lit, levels, np.float32(share)), levels, speed, first, False, is_relit, settled_s)
+    is_changing = bool(handover.content or handover.light or not steadiness)
+    is_relighting = is_faint or (isinstance(before.handover, Relighting) and is_changing)
+    cause = Relighting(handover.settled_s) if is_relighting else Relit(before.handover.settled_s)
+    is_other_shot = handover.content and not is_relighting
+    share = 1.0 if is_other_shot else steadiness * approach_share(elapsed_s, _ADAPT_S)
+    return Fade(lerp(lit, levels, np.float32(share)), levels, speed, phase, cause)
 
 
 def _begin(scene: Scene, levels: Plane, later: LaterFrames | None, after_black: bool) -> Fade:
-    fade = Fade(levels, levels, begins=True, is_relit=after_black, settled_s=scene.handover.settled_s)
+    settled_s = scene.handover.settled_s
+    fade = Fade(levels, levels, 0.0, Opening(), Relighting(settled_s) if after_black else Relit(settled_s))
     if levels[-1] < _BLACK or (levels[-1] > _DARK and not after_black):
         return fade
     if later is None:
-        return replace(fade, speed=1.0, first=0 * levels if after_black else levels)
+        return replace(fade, speed=1.0, phase=BlindOpening(0 * levels if after_black else levels))
     lit, ending = _look_ahead(scene.time_s, levels, later)
-    if not _has_brightened(levels, lit):
+    if ending is None or not _has_brightened(levels, lit):
         return fade
-    return replace(fade, lit=lit, speed=1.0, is_relit=True, ending=ending)
+    return Fade(lit, levels, 1.0, ForeseenOpening(ending), Relighting(settled_s))
 
 
 def _look_ahead(time_s: Fraction, levels: Plane, later: LaterFrames) -> tuple[Plane, Canvas | None]:
