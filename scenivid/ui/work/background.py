@@ -144,6 +144,8 @@ class BackgroundTasks(ChildRunner):
     def _stop(self, task: BackgroundTask) -> None:
         if task.state == "queued":
             self._tasks[task.id] = replace(task, state="stopped")
+            if task.kind in _TRANSIENT:
+                shutil.rmtree(task.folder, ignore_errors=True)
         elif task.state == "running":
             self._request_stop(task.id)
 

@@ -55,6 +55,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
     settings = engine_settings(Path(values["source"]), choices, values["device"], files)
     part = (exact_time(values["at"]), exact_time(values["seconds"]))
     shot = load_states(folder / SHOT_STATE) if (folder / SHOT_STATE).exists() else None
+    (folder / SHOT_STATE).unlink(missing_ok=True)  # it has face embeddings, and the folder outlasts the task
     progress, times = meter.begin("preview"), []
     with open_video(Path(values["source"]), "auto", *part, settings.reading) as reader:
         info, total = proxy_info(reader.info, SHORT_SIDE), reader.frames
