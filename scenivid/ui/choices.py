@@ -95,6 +95,7 @@ class Choices(_StyleOptions):
     character: tuple[str, ...] | None = None
     audio: str | None = None
     tone_map: str | None = None
+    face_recognition: str | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:

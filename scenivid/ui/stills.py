@@ -26,6 +26,7 @@ from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividEr
 from scenivid.machine.cores import release_memory
 from scenivid.options import DEFAULT_STYLE
 from scenivid.pixels import Clip
+from scenivid.ui.cast import describe_cast
 from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
 from scenivid.ui.face_picker import describe_faces, reach_chosen_faces
 from scenivid.ui.images import (
@@ -65,6 +66,8 @@ LEAD_IN_WAIT_S = 30.0
 """Seconds for which a request waits at most for the analysis of the frame's shot."""
 _LEAD_IN_SLICE_S = 1.0
 """Seconds of that analysis after which other previews get their turn."""
+_CAST_SLICE_S = 0.5
+"""The same for the work on the cast, for which no preview waits."""
 _K = TypeVar("_K", bound=Hashable)
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)
@@ -117,10 +120,12 @@ class StillRenderer:
         at: float,
         choices: Choices,
         thumbnail: bool = False,
+        background: bool = False,
         **options: Any,
     ) -> Future[Still]:
         """Queue a single-frame preview on the renderer's threads, leaving the server's free for transfers."""
-        return self._threads[thumbnail].submit(self.still, user, source, at, choices, thumbnail, **options)
+        still = partial(self.still, user, source, at, choices, thumbnail, background=background, **options)
+        return self._threads[thumbnail or background].submit(still)
 
     def close(self) -> None:
         """Cancel the pending stills; the one being rendered is finished."""
@@ -141,6 +146,7 @@ class StillRenderer:
         whole: bool = False,
         files: Files = NO_FILES,
         wait_s: float = LEAD_IN_WAIT_S,
+        background: bool = False,
     ) -> Still:
         """Render the frame at `at` seconds, with the sky and the light that it has in a run.
 
@@ -150,6 +156,7 @@ class StillRenderer:
             whole: render at the source's resolution, for 100 % zoom.
             files: the files of `choices.uploads`.
             wait_s: as in `follow_shot`. Thumbnail sizes don't wait.
+            background: render at the normal size, but with the lowest priority and without waiting.
 
         Raises:
             InputError: the source can't be read at that time.
@@ -175,9 +182,11 @@ class StillRenderer:
                 release_memory()  # that of networks which another frame shape has replaced
             return still
 
-        with self._turn(source, at, choices, files, 0.0 if is_small else wait_s, thumbnail) as (shot, done):
+        wait_s = 0.0 if is_small or background else wait_s
+        with self._turn(source, at, choices, files, wait_s, thumbnail or background) as (shot, done):
             frame_key = _frame_key(source, at, long_side)
-            key = user, frame_key, options, is_small, settings.keyframe_cache, done == 1
+            progress = shot.survey is not None, done == 1
+            key = user, frame_key, options, is_small, settings.keyframe_cache, progress
             return replace(_cached(self._stills, key, render, _CACHED_STILLS), lead_in=done)
 
     def follow_shot(
@@ -202,9 +211,38 @@ class StillRenderer:
         self._download_models(StylizeSettings(faces="anime"))
         with self._lock.hold(), _without_folders({"source": source.path}):
             time_s = _time_of(self._frame(source, at, LONG_SIDE, choices.tone_map), source)
-            settings = StylizeSettings(DEFAULT_STYLE, tone_map=choices.tone_map or "auto")
+            settings = StylizeSettings(
+                DEFAULT_STYLE,
+                tone_map=choices.tone_map or "auto",
+                face_recognition=choices.face_recognition or "on",
+            )
             survey = self._lead_in.survey(source, settings) if list_points(None, choices.character) else None
             return describe_faces(source.path, time_s, choices, self._models, survey or Survey())
+
+    def cast(self, source: SourceFile, choices: Choices, files: Files) -> list[dict[str, Any]] | None:
+        """As `describe_cast`, or the faces of an image. It works in short steps, which give way to previews.
+
+        Returns:
+            None while the survey is unfinished; the next call continues it.
+        """
+        settings = engine_settings(source.path, replace(choices, faces="anime"), self._device, files)
+        self._download_models(settings)
+        with self._lock.hold(low_priority=True), _without_folders({"source": source.path, **files}):
+            survey = self._lead_in.survey(source, settings, time.monotonic() + _CAST_SLICE_S)
+        if survey is None:
+            return None
+
+        def find_faces(time_s: Fraction, choices: Choices) -> list[dict[str, Any]]:
+            while True:
+                with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
+                    if self._is_closed:
+                        return []
+                    if self._reach_faces(source, time_s, settings, time.monotonic() + _CAST_SLICE_S):
+                        return describe_faces(source.path, time_s, choices, self._models, survey)
+
+        if source.still:
+            return [face | {"at": 0.0} for face in find_faces(Fraction(0), choices)]
+        return describe_cast(survey, choices, find_faces)
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
         """Stylize a camera frame from JPEG to JPEG. The future raises the same errors as `still`."""

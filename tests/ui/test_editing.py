@@ -103,13 +103,14 @@ def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monk
     circle = {"y": 0.6, "radius_x": 0.1, "radius_y": 0.17, "chosen_by": [], "kept_by": []}
     faces = [circle | {"x": x, "point": f"{x:.0%},60%@0"} for x in (0.3, 0.7)]
     monkeypatch.setattr("quick_server.QuickStills.faces", lambda *_: faces)
+    monkeypatch.setattr("quick_server.QuickStills.cast", lambda *_: [])  # the survey has missed both
     bring(page, clip)
     page.get_by_role("radio", name="anime", exact=True).check()
     with options_sheet(page):
         page.get_by_text("Advanced").click()
         page.get_by_label("Auto exposure").uncheck()
         page.get_by_role("button", name="Edit faces").click()
-    page.get_by_text("Tap a face").wait_for()
+    page.get_by_text("tap a face").wait_for()
     page.get_by_role("radio", name="Round").check()
     box = page.locator(".wipe").bounding_box()
     with page.expect_response(

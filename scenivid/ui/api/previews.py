@@ -24,6 +24,7 @@ from scenivid.ui.api.messages import (
     JOB_OPTIONS,
     SECONDS,
     SOURCE,
+    TEXT,
     JsonBody,
     User,
     attachment,
@@ -35,6 +36,7 @@ from scenivid.ui.api.messages import (
     parse_time,
     read_body,
 )
+from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between, poster_at
@@ -44,8 +46,8 @@ from scenivid.ui.work.background import BackgroundTask
 from scenivid.ui.work.preview import VARIANTS, frame_file
 from scenivid.ui.work.propagation import PROPAGATION_OPTIONS
 
-_SIZES = ("thumbnail", "small", "whole")
-"""Flags that select another size of a still; see `StillRenderer.still`."""
+_SIZES = ("thumbnail", "small", "whole", "background")
+"""Flags that select another size or priority of a still; see `StillRenderer.still`."""
 _WAIT = SECONDS | {
     "description": "seconds to wait for the analysis of the shot up to this frame. If the header"
     " Scenivid-Lead-In is below 1, sky and exposure are provisional: repeat the request to continue."
@@ -64,7 +66,7 @@ def _start_task(
 
 
 def add_previews(router: APIRouter, service: UiService) -> None:
-    """Add the routes below /stills, /live, /cuts, /previews, /faces, /frames, /painted and /models."""
+    """Add the routes below /stills, /live, /cuts, /previews, /faces, /cast, /frames, /painted and /models."""
     faces = service.face_models
     states = "State of the face models: missing, downloading, failed or ready"
     router.get("/models/faces", summary=states)(faces.status)
@@ -84,7 +86,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         wait_s = min(parse_time(fields.get("wait", LEAD_IN_WAIT_S), "wait"), LEAD_IN_WAIT_S)
         future = service.stills.submit(user, source, at, choices, files=files, wait_s=wait_s, **sizes)
         rendered = await asyncio.wrap_future(future)
-        if not (fields.get("before") or sizes["thumbnail"] or sizes["small"]):
+        if not (fields.get("before") or sizes["thumbnail"] or sizes["small"] or sizes["background"]):
             service.warm_up(source, at, choices, files)
         notes = [strip_folders(note, *(path.parent for path in files.values())) for note in rendered.notes]
         content = rendered.before if fields.get("before") else rendered.after
@@ -165,6 +167,18 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         fields, choices = split_request(body, ("source", "at"))
         source = service.sources.find(user, fields["source"])
         return service.stills.faces(source, parse_time(fields.get("at", 0)), choices)
+
+    @router.post(
+        "/cast",
+        openapi_extra=job_body(point=TEXT | {"description": "one more face to identify, as X%,Y%@TIME"}),
+        summary="List the people of a source; while `people` is null, repeat the request",
+    )
+    def list_cast(user: User, body: JsonBody) -> dict[str, Any]:
+        fields, choices = split_request(body, ("source", "point"))
+        source = service.sources.find(user, fields["source"])
+        if fields.get("point") is not None:
+            choices = add_point(choices, fields["point"])
+        return {"people": service.stills.cast(source, choices, service.files(user, choices))}
 
     @router.get(
         "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"

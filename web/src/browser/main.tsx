@@ -12,7 +12,7 @@ import { explained, t } from "./strings.ts";
 import { Trouble } from "./trouble.ts";
 
 /** Shorter sides in pixels; null is the size that the job would have. */
-const STILL_SIDES = { thumbnail: 216, draft: 216, screen: null, full: null };
+const STILL_SIDES = { thumbnail: 216, draft: 216, background: null, screen: null, full: null };
 const tooOld =
   !("DecompressionStream" in self && "OffscreenCanvas" in self && "WebAssembly" in self) && new Trouble("tooOld");
 

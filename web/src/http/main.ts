@@ -1,6 +1,6 @@
 /** `scenivid ui`: the front end with the HTTP API as its back end. */
 import { mount } from "../ui/app.tsx";
-import type { Backend, Export, Options, Progress, Style, View } from "../ui/backend.ts";
+import type { Backend, Export, Face, Options, Progress, Style, View } from "../ui/backend.ts";
 import { draw } from "../ui/controls.tsx";
 import { language, t } from "../ui/i18n.ts";
 import { DEFAULTS } from "../ui/state.ts";
@@ -30,7 +30,13 @@ type ApiPreset = {
   command: string;
 };
 
-const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
+const SIZES = {
+  thumbnail: { thumbnail: true },
+  background: { background: true },
+  draft: { small: true },
+  screen: {},
+  full: { whole: true },
+};
 /** Seconds for which a still waits for the analysis of its shot. */
 const WAIT_S = { first: 0.3, patient: 1 };
 
@@ -127,7 +133,12 @@ const http: Backend = {
         }),
       signal,
     ),
-  faces: ({ id }, at, { keep_face, character }) => post("faces", { source: id, at, keep_face, character }),
+  async faces({ id }, at, { keep_face, character, face_recognition }) {
+    const faces = await post<Face[]>("faces", { source: id, at, keep_face, character, face_recognition });
+    return faces.map(face => ({ ...face, at }));
+  },
+  cast: async ({ id }, options, point) =>
+    (await post<{ people: Face[] | null }>("cast", { source: id, point, ...toApi(options) })).people,
   estimate: ({ id }, options) => post("estimate", { sources: [id], ...toApi(options) }),
   command: async ({ id }, options) =>
     (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,

@@ -13,7 +13,7 @@ export interface Options extends StyleOptions {
   style: string;
   /** Faces that stay undrawn, each as a `Face.point`. */
   keep_face: string[] | null;
-  /** Colours, eye designs, beards and glasses; see `characters.ts`. */
+  /** Colours, eye designs, lips, beards and glasses; see `characters.ts`. */
   character: string[] | null;
   /** `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
   mask: string | null;
@@ -107,6 +107,8 @@ export type Face = {
   point: string;
   chosen_by: string[];
   kept_by: string[];
+  /** The time of its frame. */
+  at: number;
 };
 
 /** Below 1, `leadIn` is the analysed fraction of the shot before the frame; asking again continues. Until then, sky and light are provisional. */
@@ -183,8 +185,8 @@ export type Offer = { label: string; settings: Partial<Options> };
 /** An error for the user. An English message is introduced by a translation of its kind (see `errors.tsx`). */
 export type Failure = Error & { translated?: boolean; offers?: Offer[]; status?: number };
 
-/** The shorter side of `thumbnail` and `draft` is about 216 pixels, and `thumbnail` may wait for all other sizes. */
-export type StillSize = "thumbnail" | "draft" | "screen" | "full";
+/** The shorter side of `thumbnail` and `draft` is about 216 pixels, and `background` is as large as `screen`. `thumbnail` and `background` may wait for all other sizes. */
+export type StillSize = "thumbnail" | "background" | "draft" | "screen" | "full";
 
 /** `quality`, `width` and `height` are those of the result, where the back end chooses them. */
 export type Estimate = { seconds: number | null; quality?: Quality; width?: number; height?: number };
@@ -235,7 +237,9 @@ export interface Backend {
   /** One frame of an export. Without it, the centre of the result's poster is shown. */
   exportPreviewUrl?(job: Job, what: Export): string;
   /** The faces in a frame, from left to right. */
-  faces?(source: Source, at: number, chosen: Pick<Options, "keep_face" | "character">): Promise<Face[]>;
+  faces?(source: Source, at: number, options: Options): Promise<Face[]>;
+  /** One face of each person, including the one at `point`. Null means that it isn't known yet; asking again continues. */
+  cast?(source: Source, options: Options, point: string | null): Promise<Face[] | null>;
   /** The source is no longer listed. Jobs may still need it. */
   close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */

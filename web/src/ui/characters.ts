@@ -1,6 +1,6 @@
 /** The values of the option `character`: `[POINT:]KEY=VALUE,…`. */
 
-export type Traits = Partial<Record<"skin" | "hair" | "eyes" | "design" | "beard" | "glasses", string>>;
+export type Traits = Partial<Record<"skin" | "hair" | "eyes" | "lips" | "design" | "beard" | "glasses", string>>;
 /** The choices for the face at a `Face.point`. Those for everyone have an empty point. */
 export type Character = { point: string; traits: Traits };
 

@@ -29,6 +29,7 @@ const ICONS = {
   options: "M4 7h16M4 17h16M9 4v6M15 14v6",
   crop: "M7 3v14h14M3 7h14v14",
   copy: "M9 9h11v11H9zM5 15H4V4h11v1",
+  people: "M9 5a3 3 0 1 0 0 6 3 3 0 0 0 0-6M3 19a6 5 0 0 1 12 0M15 5a3 3 0 0 1 0 6M17 14q4 1 4 5",
   redraw: "M3 4h7v6H3zM14 4h7v6h-7zM3 14h7v6H3zM14 21l.7-3 5-5 2.3 2.3-5 5z",
 };
 type IconName = keyof typeof ICONS;

@@ -1,18 +1,32 @@
-/** Choosing how faces are drawn: each face in the frame gets a button, and a panel takes the place of the options. */
+/** Choosing how faces are drawn: each face in the frame gets a button, and a panel with the cast takes the place of the options. */
 import { batch, computed, signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Face, Source } from "./backend.ts";
-import { formatCharacters, parseCharacters, type Traits } from "./characters.ts";
+import { formatCharacters, parseCharacters, type Traits, withoutPaints } from "./characters.ts";
 import { Button, Choice, Group, Icon } from "./controls.tsx";
-import { t } from "./i18n.ts";
-import { choosingFaces, stop, zoomed } from "./playback.ts";
-import { backend, clip, drawsCels, frame, options, setOptions, source, timeOf } from "./state.ts";
+import { type Key, t } from "./i18n.ts";
+import { choosingFaces, seek, stop, zoomed } from "./playback.ts";
+import {
+  backend,
+  clip,
+  drawsCels,
+  frame,
+  options,
+  previewOptions,
+  revision,
+  setOptions,
+  source,
+  stageOptions,
+  timeOf,
+} from "./state.ts";
+import { inBackground, Thumbnail } from "./thumbnail.tsx";
 
 const SWATCHES = {
   skin: ["#fbe0cf", "#f0c6a2", "#d9a273", "#b57a50", "#8d5a3c", "#5e3a28"],
   hair: ["#26222b", "#5c3a28", "#b5532c", "#e6c377", "#d5d5dc", "#e07aa0"],
   eyes: ["#33221c", "#7a4a26", "#c9902e", "#4c8c58", "#3f7cc9", "#8a5cc0"],
+  lips: ["#e8909c", "#d9604c", "#c0283c", "#7a2848"],
 };
 /** The values of the traits that aren't colours, with the keys of their labels. */
 const NAMED = {
@@ -21,13 +35,20 @@ const NAMED = {
   glasses: (["none", "clear", "dark"] as const).map(value => [value, `face_glasses_${value}`] as const),
 };
 
+/** Radii by which two searches of a frame may disagree about a face. */
+const SAME_FACE = 0.5;
+
 const found = signal<{ at: number; faces: Face[] } | null>(null);
 /** Null while the frame is being searched. */
 const faces = computed(() =>
   source.value && found.value?.at === timeOf(frame.value, source.value) ? found.value.faces : null,
 );
-/** The face that the panel edits; null is everyone. */
+/** One face of each person in the source; null until they are known. */
+const cast = signal<Face[] | null>(null);
+/** A face of the person whom the panel edits; null is everyone. */
 const selected = signal<Face | null>(null);
+/** The point of the last face that was tapped without being known as one of the cast. */
+const unidentified = signal<string | null>(null);
 const characters = computed(() => parseCharacters(clip.value?.character ?? null));
 const kept = computed(() => clip.value?.keep_face ?? []);
 /** The points for which anything is chosen. */
@@ -35,7 +56,24 @@ export const editedPoints = computed(() => [
   ...new Set([...kept.value, ...characters.value.map(({ point }) => point)]),
 ]);
 
-const pointsOf = (face: Face | null) => (face ? [...face.chosen_by, face.point] : [""]);
+const frameOf = ({ at }: Face) => Math.round(at * (source.value?.rate ?? 0));
+const ownPoints = (face: Face) => [...face.chosen_by, face.point];
+
+/** Two faces are one person's if they share a point, or a place in a frame. */
+function isSamePerson(one: Face, other: Face): boolean {
+  const distance = Math.hypot((one.x - other.x) / one.radius_x, (one.y - other.y) / one.radius_y);
+  const sharesPoint = ownPoints(one).some(point => ownPoints(other).includes(point));
+  return sharesPoint || (frameOf(one) === frameOf(other) && distance < SAME_FACE);
+}
+
+const findPerson = (among: Face[] | null, face: Face | null) =>
+  (face && among?.find(one => isSamePerson(one, face))) ?? null;
+
+/** All points that are known to mean a face's person. */
+const pointsOf = (face: Face | null) =>
+  face
+    ? [face, findPerson(cast.value, face), findPerson(faces.value, face)].flatMap(one => (one ? ownPoints(one) : []))
+    : [""];
 const isAmong = (face: Face | null, points: string[]) => pointsOf(face).some(point => points.includes(point));
 const traitsOf = (face: Face | null): Traits =>
   Object.assign({}, ...characters.value.filter(({ point }) => isAmong(face, [point])).map(({ traits }) => traits));
@@ -44,17 +82,18 @@ const traitsOf = (face: Face | null): Traits =>
 function setTraits(changes: Traits): void {
   const points = pointsOf(selected.value),
     others = characters.value.filter(({ point }) => !points.includes(point));
+  const point = points.find(one => editedPoints.value.includes(one)) ?? selected.value?.point ?? "";
   setOptions({
-    character: formatCharacters([...others, { point: points[0], traits: { ...traitsOf(selected.value), ...changes } }]),
+    character: formatCharacters([...others, { point, traits: { ...traitsOf(selected.value), ...changes } }]),
   });
 }
 
 /** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
 const keepsFace = (point: string, face: Face) => point === face.point || face.kept_by.includes(point);
+const isKept = (face: Face | null) => face !== null && kept.value.some(point => keepsFace(point, face));
 
-function setKept(isKept: boolean): void {
-  const face = selected.value!,
-    next = isKept ? [...kept.value, face.point] : kept.value.filter(point => !keepsFace(point, face));
+function setKept(face: Face, keep: boolean): void {
+  const next = keep ? [...kept.value, face.point] : kept.value.filter(point => !keepsFace(point, face));
   setOptions({ keep_face: next.length ? next : null });
 }
 
@@ -64,22 +103,55 @@ export function chooseFaces(): void {
   choosingFaces.value = !choosingFaces.value;
 }
 
+/** The stage shows the person's best view, so that the edits can be seen. */
+function selectPerson(person: Face): void {
+  batch(() => ((selected.value = person), seek(frameOf(person))));
+}
+
+function selectFace(face: Face): void {
+  selected.value = face;
+  if (!findPerson(cast.value, face)) unidentified.value = face.point;
+}
+
+/** Who is who depends on it, so the cast is listed again. */
+function setRecognition(on: boolean): void {
+  batch(() => {
+    cast.value = found.value = selected.value = null;
+    setOptions({ face_recognition: on ? null : "off" });
+  });
+}
+
 export function FacePicker({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of);
   useLatest(
     async obsolete => {
       let list: Face[] = [];
       try {
-        list = await backend.faces!(of, at, clip.value!);
+        list = await backend.faces!(of, at, stageOptions.value);
       } finally {
-        const same = list.find(face => isAmong(face, pointsOf(selected.value))) ?? null;
-        if (!obsolete.aborted) batch(() => ([found.value, selected.value] = [{ at, faces: list }, same]));
+        if (!obsolete.aborted) found.value = { at, faces: list };
       }
     },
-    [at, editedPoints.value.length > 0],
+    [at, editedPoints.value.length > 0, options.value.face_recognition],
   ); // a reset also removes a point that has made the search fail
+  useLatest(
+    async obsolete => {
+      let people: Face[] | null = null;
+      while (!people && !obsolete.aborted)
+        await inBackground(obsolete, async () => {
+          people = cast.value ?? []; // stays if the request fails, which the search of the frame reports
+          people = await backend.cast!(of, stageOptions.value, unidentified.value);
+        });
+      if (!obsolete.aborted) cast.value = people;
+    },
+    [[...editedPoints.value].sort(), kept.value, unidentified.value, options.value.face_recognition, revision.value],
+  );
   useLayoutEffect(
-    () => () => void batch(() => ([choosingFaces.value, found.value, selected.value] = [false, null, null])),
+    () => () =>
+      batch(() => {
+        choosingFaces.value = false;
+        cast.value = found.value = selected.value = unidentified.value = null;
+      }),
     [],
   );
   return (
@@ -88,13 +160,11 @@ export function FacePicker({ source: of }: { source: Source }) {
         <Button
           class="face"
           label={t("face_n", { n: index + 1 })}
-          aria-pressed={face === selected.value}
+          aria-pressed={face === findPerson(faces.value, selected.value)}
           data-edited={isAmong(face, editedPoints.value)}
           style={`left:${100 * face.x}%;top:${100 * face.y}%;width:${200 * face.radius_x}%;height:${200 * face.radius_y}%`}
-          onClick={() => (selected.value = face)}
-        >
-          <span class="badge">{index + 1}</span>
-        </Button>
+          onClick={() => selectFace(face)}
+        />
       ))}
     </div>
   );
@@ -114,9 +184,75 @@ function Named({ name }: { name: keyof typeof NAMED }) {
   );
 }
 
+/** A person as filmed and as drawn. Only the choices that concern them are sent, so other edits render nothing. */
+function Portraits({ person }: { person: Face }) {
+  const point = person.point;
+  const character = formatCharacters([
+    { point: "", traits: traitsOf(null) },
+    { point, traits: traitsOf(person) },
+  ]);
+  const drawn = {
+    ...previewOptions.value,
+    character: drawsCels(options.value) ? character : withoutPaints(character),
+    keep_face: isKept(person) ? [point] : null,
+  };
+  return (
+    <span class="portraits">
+      <Thumbnail face={person} />
+      <Thumbnail face={person} options={drawn} />
+    </span>
+  );
+}
+
+function Cast() {
+  const current = findPerson(cast.value, selected.value);
+  useLayoutEffect(
+    () => document.querySelector(".cast :has(:checked)")?.scrollIntoView({ block: "nearest", inline: "nearest" }),
+    [current?.point],
+  );
+  return (
+    <Group
+      label={t("faces_cast")}
+      class="cast"
+      status={
+        <span class="quiet" role="status">
+          {cast.value ? "" : t("faces_surveying")}
+        </span>
+      }
+    >
+      <Choice class="tile" name="person" checked={!selected.value} onChange={() => (selected.value = null)}>
+        <span class="thumbnail empty">
+          <Icon name="people" />
+        </span>
+        <span>{t("faces_everyone")}</span>
+      </Choice>
+      {cast.value?.map((person, index) => (
+        <Choice
+          key={person.point}
+          class="tile"
+          name="person"
+          checked={person === current}
+          onChange={() => selectPerson(person)}
+        >
+          <Portraits person={person} />
+          <span>
+            {t("person_n", { n: index + 1 })}
+            {isAmong(person, editedPoints.value) && <i class="edited" role="img" aria-label={t("person_edited")} />}
+          </span>
+        </Choice>
+      ))}
+    </Group>
+  );
+}
+
+function hintKey(face: Face | null): Key {
+  if (!faces.value) return "faces_searching";
+  if (face) return "face_keep_about";
+  return faces.value.length ? "faces_about" : "faces_none";
+}
+
 export function FacePanel() {
-  const face = selected.value,
-    isKept = face !== null && kept.value.some(point => keepsFace(point, face));
+  const face = findPerson(faces.value, selected.value);
   return (
     <section class="face-panel panel" aria-labelledby="faces-title">
       <div class="row title">
@@ -128,14 +264,8 @@ export function FacePanel() {
           {t("done")}
         </Button>
       </div>
-      <Group label={t("faces_for")}>
-        {[null, ...(found.value?.faces ?? [])].map((one, n) => (
-          <Choice name="face" checked={one === face} onChange={() => (selected.value = one)}>
-            {one ? t("face_n", { n }) : t("faces_everyone")}
-          </Choice>
-        ))}
-      </Group>
-      <fieldset class="panel" disabled={isKept}>
+      <Cast />
+      <fieldset class="panel" disabled={isKept(face)}>
         {drawsCels(options.value) && (
           <>
             <Colours name="skin" />
@@ -143,28 +273,29 @@ export function FacePanel() {
           </>
         )}
         <Colours name="eyes" />
+        <Colours name="lips" />
         <Named name="design" />
         <Named name="beard" />
         <Named name="glasses" />
       </fieldset>
       <div class="row last">
         {face && (
-          <Choice checked={isKept} onChange={setKept}>
+          <Choice checked={isKept(face)} onChange={keep => setKept(face, keep)}>
             {t("face_keep")}
           </Choice>
         )}
         <p class="quiet" role="status">
-          {t(
-            !faces.value
-              ? "faces_searching"
-              : face
-                ? "face_keep_about"
-                : faces.value.length
-                  ? "faces_about"
-                  : "faces_none",
-          )}
+          {t(hintKey(face))}
         </p>
       </div>
+      {!source.value?.isImage && (
+        <div class="row last">
+          <Choice checked={options.value.face_recognition !== "off"} onChange={setRecognition}>
+            {t("face_recognition")}
+          </Choice>
+          <p class="quiet">{t("face_recognition_about")}</p>
+        </div>
+      )}
     </section>
   );
 }
@@ -181,10 +312,15 @@ function Unset({ name }: { name: keyof Traits }) {
 
 function Colours({ name }: { name: keyof typeof SWATCHES }) {
   const value = traitsOf(selected.value)[name],
-    isCustom = value && !SWATCHES[name].includes(value);
+    isCustom = value && value !== "none" && !SWATCHES[name].includes(value);
   return (
     <Group label={t(`face_${name}`)}>
       <Unset name={name} />
+      {name === "lips" && (
+        <Choice name={name} checked={value === "none"} onChange={() => setTraits({ lips: "none" })}>
+          {t("face_lips_none")}
+        </Choice>
+      )}
       {SWATCHES[name].map(colour => (
         <Choice
           class="tool swatch"
@@ -201,7 +337,7 @@ function Colours({ name }: { name: keyof typeof SWATCHES }) {
         <input
           type="color"
           aria-label={t("face_custom")}
-          value={value ?? SWATCHES[name][2]}
+          value={value?.startsWith("#") ? value : SWATCHES[name][2]}
           onInput={event => setTraits({ [name]: event.currentTarget.value })}
         />
         {isCustom ? (

@@ -5,11 +5,27 @@ import { loadPresets } from "./clips.ts";
 import { Button, CopyButton } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { styleLabel } from "./stage.tsx";
-import { backend, compared, frame, presets, previewOptions, report, setOptions, source, timeOf } from "./state.ts";
+import {
+  backend,
+  compared,
+  frame,
+  presets,
+  previewOptions,
+  report,
+  setOptions,
+  settings,
+  source,
+  timeOf,
+} from "./state.ts";
 import { STYLE_OPTIONS } from "./style-options.ts";
 import { showBothSides } from "./wipe.tsx";
 
-export const presetOptions = (preset: Preset): Partial<Options> => ({ ...STYLE_OPTIONS, ...preset.options });
+/** A preset never turns face recognition back on. */
+export const presetOptions = (preset: Preset): Partial<Options> => ({
+  ...STYLE_OPTIONS,
+  ...preset.options,
+  ...(settings.value.face_recognition === "off" && { face_recognition: "off" }),
+});
 
 export function PresetPanel() {
   const field = useRef<HTMLInputElement>(null),

@@ -135,7 +135,7 @@ function LocalCopy({ clip: { file, title, error, progress, source: opened } }: {
 function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of),
     right = stageOptions.value,
-    left = compared.value && { ...DEFAULTS, ...compared.value.options };
+    left = compared.value && { ...DEFAULTS, ...compared.value.options, face_recognition: right.face_recognition };
   const leadIn = useSignal(1),
     error = useRef<unknown>(null);
   useLatest(

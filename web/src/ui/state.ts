@@ -293,8 +293,8 @@ export function styleChanges(style: string): Partial<Options> {
   };
 }
 
-/** The options of a style as it is meant to be. */
+/** The options of a style as it is meant to be. Face recognition stays as the user has set it. */
 export function styleOptions(style: string): Partial<Options> {
   const { strength, consistency, paint } = styleDefaults(style);
-  return { ...STYLE_OPTIONS, strength, consistency, paint };
+  return { ...STYLE_OPTIONS, strength, consistency, paint, face_recognition: settings.value.face_recognition };
 }

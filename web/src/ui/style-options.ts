@@ -22,6 +22,7 @@ export interface StyleOptions {
   exposure: number | null;
   saturation: number | null;
   auto_exposure: "on" | "off" | null;
+  face_recognition: "on" | "off" | null;
 }
 
 /** Their initial values. Null leaves the value to the style. */
@@ -46,6 +47,7 @@ export const STYLE_OPTIONS = {
   exposure: null,
   saturation: null,
   auto_exposure: null,
+  face_recognition: null,
 } satisfies StyleOptions;
 
 /** The engine's defaults, which apply unless the style says otherwise. */
@@ -70,6 +72,7 @@ export const ENGINE_DEFAULTS = {
   exposure: 0.0,
   saturation: 1.0,
   auto_exposure: "on",
+  face_recognition: "on",
 } as const;
 
 /** The ends of the sliders. */

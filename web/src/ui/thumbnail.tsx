@@ -2,7 +2,7 @@
 import { computed, type Signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { sleep, useLatest } from "./async.ts";
-import type { Options, Source } from "./backend.ts";
+import type { Face, Options, Source } from "./backend.ts";
 import { cameraFrame, stream } from "./camera.tsx";
 import { draw, sizeOf } from "./controls.tsx";
 import { motion, restingFrame } from "./playback.ts";
@@ -13,6 +13,8 @@ import { rendering, shown } from "./wipe.tsx";
 const delayMs = computed(() => (isBusy(job.value) ? 30_000 : shown.value?.of !== source.value?.id ? 3000 : 300));
 const RETRY_MS = 50;
 const CAMERA_PX = 180;
+/** The side of a portrait in radii of its face, which leaves room for the hair. */
+const PORTRAIT_RADII = 3.4;
 let queue: Promise<unknown> = Promise.resolve();
 
 /** Runs `work` after the stage's image and all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
@@ -27,24 +29,35 @@ export function inBackground(signal: AbortSignal, work: () => Promise<unknown>):
     .catch(() => {}));
 }
 
+/** A square around a face, within the image, which is closed. */
+async function cropFace(image: ImageBitmap, { x, y, radius_y }: Face): Promise<ImageBitmap> {
+  const { width, height } = image;
+  const side = Math.ceil(Math.min(PORTRAIT_RADII * radius_y * height, width, height));
+  const start = (centre: number, length: number) => Math.max(0, Math.min(centre * length - side / 2, length - side));
+  return createImageBitmap(image, start(x, width), start(y, height), side, side).finally(() => image.close());
+}
+
 /** Without options, the source itself. `of` and `frame` default to what the stage shows. */
 export function Thumbnail({
   options = null,
   of,
   frame,
+  face,
   label,
   counter,
 }: {
   options?: Options | null;
   of?: Source;
   frame?: number;
+  /** Shows only this face, in its own frame. */
+  face?: Face;
   label?: string;
   /** Counts the thumbnails that wait for their first image. */
   counter?: Signal<number>;
 }) {
   const canvas = useRef<HTMLCanvasElement>(null),
     subject = of ?? source.value;
-  const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
+  const at = face?.at ?? (subject ? timeOf(frame ?? restingFrame.value, subject) : 0);
   const id = subject?.id ?? stream.value?.id;
   const key = JSON.stringify([id, at, options, options && revision.value]);
   /** The source for which an attempt has ended, even in failure. */
@@ -62,9 +75,10 @@ export function Thumbnail({
         const target = canvas.current!,
           { ready } = target.dataset;
         if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
-        const image = subject
-          ? (await backend.still(subject, at, options, "thumbnail")).image
+        const whole = subject
+          ? (await backend.still(subject, at, options, face ? "background" : "thumbnail")).image
           : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
+        const image = face ? await cropFace(whole, face) : whole;
         // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
         const scale = Math.min(
           1,

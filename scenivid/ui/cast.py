@@ -1,0 +1,54 @@
+"""Lists the people of a source, each by one face. Of the survey, only times and places are passed on."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import asdict, replace
+from fractions import Fraction
+from typing import TYPE_CHECKING, Any
+
+from scenivid.engine.face_point import FacePoint, list_points
+from scenivid.ui.choices import Choices
+
+if TYPE_CHECKING:
+    from scenivid.anime.survey import Survey
+
+FindFaces = Callable[[Fraction, Choices], list[dict[str, Any]]]
+"""`describe_faces` for one source, given a time and the options."""
+_SAME_FACE = 0.5
+"""Radii by which two searches of a frame may disagree about a face. A neighbour is further away."""
+
+
+def add_point(choices: Choices, point: object) -> Choices:
+    """Add a point that is only to be identified; raise `ConfigError` if it is malformed."""
+    # Only the points of `character` are matched across shots, and each needs a choice.
+    character = f"{FacePoint.parse(point)}:design=soft"
+    return replace(choices, character=(*(choices.character or ()), character))
+
+
+def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> list[dict[str, Any]]:
+    """Describe the surveyed people, and then those whom only a point of `choices.character` selects.
+
+    Each entry is a face as in `describe_faces`, with the time of its frame as `at`.
+    """
+    from scenivid.engine.face_paths import FacePlace
+
+    places = [FacePlace.around(head) for _, head in survey.portraits]
+    points = [FacePoint.rounded(*head.centre, time_s) for time_s, head in survey.portraits]
+    # A search takes a while, and the portraits' own points need none.
+    needs_search = not set(choices.face_points) <= set(map(str, points))
+    people: list[dict[str, Any]] = []
+    for place, point in zip(places, points, strict=True):
+        own = {
+            "chosen_by": [text for text in choices.face_points if text == str(point)],
+            "kept_by": [text for text in choices.keep_face or () if text == str(point)],
+        }
+        faces = find_faces(point.time_s, choices) if needs_search else []
+        same = (face for face in faces if place.distance(FacePoint.parse(face["point"])) < _SAME_FACE)
+        people.append(next(same, own) | asdict(place) | {"point": str(point), "at": float(point.time_s)})
+    for text in list_points(None, choices.character):
+        if not any(text in person["chosen_by"] for person in people):
+            time_s = FacePoint.parse(text).time_s
+            faces = find_faces(time_s, choices)
+            people += [face | {"at": float(time_s)} for face in faces if text in face["chosen_by"]][:1]
+    return people
