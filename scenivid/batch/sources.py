@@ -17,9 +17,10 @@ from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
 from scenivid.video.container import open_container, video_stream
-from scenivid.video.dated_names import is_time_lapse
+from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
 from scenivid.video.headers.animation import read_header
+from scenivid.video.image_order import is_time_lapse, read_names
 from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
@@ -44,8 +45,6 @@ _SYSTEM_FILES = frozenset(("desktop.ini", "thumbs.db", "ehthumbs.db", "icon\r"))
 _NUMBERED = re.compile(r"(.*?)(\d+)(\D*)", re.DOTALL)
 _SIZE_SAMPLES = 200
 """How many evenly spread images of a folder have their sizes compared: enough to notice a mixed folder."""
-_MAX_MEAN_STEP = 4
-"""Unevenly numbered files count as a sequence if their numbers rise by at most this much on average."""
 _MAX_LISTED = 5
 """Largest number of names that one log message lists."""
 _HEADER_BYTES = 512
@@ -246,7 +245,9 @@ def is_numbered_sequence(names: Sequence[str]) -> bool:
         return False
     numbers = sorted(int(match[2]) for match in matches)
     steps = {after - before for before, after in pairwise(numbers)}
-    return 0 not in steps and (len(steps) == 1 or numbers[-1] - numbers[0] <= _MAX_MEAN_STEP * len(numbers))
+    is_clock = len({image.seconds for image in read_names(names) if image.date and image.date.has_clock}) > 1
+    is_even = len(steps) == 1 and not is_clock
+    return 0 not in steps and (is_even or numbers[-1] - numbers[0] <= MAX_NUMBER_STEP * len(numbers))
 
 
 def _is_camera_roll(images: Sequence[str], others: Sequence[str]) -> bool:

@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import pairwise
+from math import inf
+from statistics import median_low
 
-import numpy as np
+TIME = "/"
+"""Stands for the date and the time in the rest of a name. No file name contains it."""
+MAX_NUMBER_STEP = 4
+"""Unevenly spaced numbers count frames if they usually rise by at most this much."""
 
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 _FIELDS = {
@@ -20,24 +26,26 @@ _FIELDS = {
     "~": r"[-_. ]?",
     "T": r"(?:[-_. t]{0,3}|.at.)",
     "h": r"(?P<hour>\d\d|(?<!\d)\d(?!\d))",
-    "m": r"[-_.:h]?(?P<minute>\d\d)",
-    "s": r"[-_.:m]?(?P<second>\d\d)(?:[.,s]?(?P<fraction>\d{3,6}))?",
+    "m": r"(?P<separator>[-_.:h]?)(?P<minute>\d\d)",
+    "s": r"(?:(?P=separator)|m)(?P<second>\d\d)",
+    "f": r"[.,s]?(?P<fraction>\d{3,6})",
     "p": r"(?:\W?(?P<half>[ap])m(?![a-z]))?",
     ":": r"(?=\d\d?[-.:h]\d\d[-.:m]\d)",  # without a date, only separators tell a time from a frame number
 }
 _SPELLINGS = (
-    *(date + time for date in ("Y~M~D", "D~M~Y", "M~D~Y") for time in ("Thmsp", "Thmp", "")),
-    *(date + "Thmsp" for date in ("y-M-D", "D-M-y", "M-D-y")),
+    *(date + time for date in ("Y~M~D", "D~M~Y", "M~D~Y") for time in ("Thmsfp", "Thmsp", "Thmp", "")),
+    *(date + time for date in ("y-M-D", "D-M-y", "M-D-y") for time in ("Thmsfp", "Thmsp")),
+    ":hmsfp",
     ":hmsp",
 )
 _EXPRESSIONS = [
     re.compile(rf"(?<!\d){''.join(_FIELDS[field] for field in spelling)}(?!\d)", re.IGNORECASE)
     for spelling in _SPELLINGS
 ]
-_MAX_JITTER = 0.25
-"""Fraction of the usual interval by which those of a time-lapse may differ, plus a second of rounding."""
-_MIN_REGULAR = 0.7
-"""Share of its intervals that are regular. The others are pauses, such as nights."""
+_NUMBER = re.compile(r"\d+")
+_LAST_NUMBER = re.compile(r"(.*?)(\d+)\D*", re.DOTALL)
+_LAST_SECOND = 59
+_DAY_S = 86400
 
 
 @dataclass(frozen=True)
@@ -47,41 +55,100 @@ class DatedName:
     seconds: float
     """Since an arbitrary moment."""
     rest: str
-    """The name with an @ in their place."""
+    """The name with `TIME` in their place."""
+    has_clock: bool
+    has_seconds: bool
+    is_ambiguous: bool = False
+    """Whether another spelling fits the folder as well, and gives another order."""
 
 
-def read_dates(names: Sequence[str]) -> dict[str, DatedName]:
-    """Read the names that have the folder's spelling of dates; none unless most have it.
+def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
+    """Read the names, without suffixes, that have the folder's spelling of dates; none unless most have it.
 
     Of the spellings that fit the most names, the one that explains the most of them wins. If day and month
     can still be exchanged, the shorter time-lapse is the likelier one.
     """
 
-    def rank(dates: dict[str, DatedName]) -> tuple[float, ...]:
-        unexplained = sum(len(one.rest) for one in dates.values())
-        return len(dates), -unexplained, -np.ptp([one.seconds for one in dates.values()])
+    def fit(dates: Mapping[str, DatedName]) -> tuple[int, int]:
+        return len(dates), -sum(len(one.rest) for one in dates.values())
 
-    typical = sorted(names)[len(names) // 2] if names else ""
-    readings = (
-        {name: date for name in names if (date := _read_date(expression, name))}
-        for expression in _EXPRESSIONS
-        if _read_date(expression, typical)
-    )
-    dates = max(readings, key=rank, default={})
-    return dates if 2 * len(dates) > len(names) else {}
+    def in_order(dates: Mapping[str, DatedName]) -> list[str]:
+        return sorted(dates, key=lambda stem: dates[stem].seconds)
+
+    def length_s(dates: Mapping[str, DatedName]) -> float:
+        times = [one.seconds for one in dates.values()]
+        return max(times) - min(times)
+
+    typical = sorted(stems)[len(stems) // 2] if stems else ""
+    readings = [_read_spelling(one, stems) for one in _EXPRESSIONS if _read_date(one.search(typical))]
+    best = max(map(fit, readings), default=(0, 0))
+    if 2 * best[0] <= len(stems):
+        return {}
+    dates, *others = sorted((dates for dates in readings if fit(dates) == best), key=length_s)
+    if any(in_order(other) != in_order(dates) for other in others):
+        return {stem: replace(one, is_ambiguous=True) for stem, one in dates.items()}
+    return dates
 
 
-def is_time_lapse(names: Sequence[str]) -> bool:
-    """Whether all names are dated at regular intervals, unlike the photos of a trip."""
-    intervals = np.diff(sorted(one.seconds for one in read_dates(names).values()))
-    if not 1 < len(intervals) == len(names) - 1 or not intervals.all():
+def _read_spelling(expression: re.Pattern[str], stems: Sequence[str]) -> dict[str, DatedName]:
+    """Read the names that fit a spelling; none if it takes a frame number for a part of a time."""
+    matches = {stem: match for stem in stems if (match := expression.search(stem))}
+    dates = {stem: date for stem, match in matches.items() if (date := _read_date(match))}
+    # Names that differ only in their digits mean the same: if 01-02-60 is no time, neither is 01-02-59.
+    unread = {_NUMBER.sub("0", stem) for stem in stems if stem not in dates}
+    if unread and any(_NUMBER.sub("0", stem) in unread for stem in dates):
+        return {}
+    if "hour" in expression.groupindex and _ends_in_count([matches[stem] for stem in dates]):
+        return {}
+    return dates if "day" in expression.groupindex else _pass_midnight(dates)
+
+
+def _ends_in_count(matches: Sequence[re.Match[str]]) -> bool:
+    """Whether the last number of these times counts frames, although each value would fit a clock."""
+    has_fraction = "fraction" in matches[0].re.groupindex
+    runs: dict[str, list[int]] = {}
+    for match in matches:
+        if not has_fraction and _NUMBER.search(match.string, match.end()):
+            return False  # a frame number would be that later one
+        last = _LAST_NUMBER.fullmatch(match.string, 0, match.end())
+        assert last is not None
+        runs.setdefault(last[1], []).append(int(last[2]))
+    values = sorted(value for run in runs.values() for value in run)
+    steps = [after - before for run in runs.values() for before, after in pairwise(sorted(run))]
+    usual_step = median_low(steps) if 2 * len(steps) >= len(values) else inf
+    is_consecutive = all(after == before + 1 for before, after in pairwise(values))
+    if has_fraction:
+        return usual_step == 1 or is_consecutive
+    if len(runs) == 1 and values[-1] <= _LAST_SECOND:
+        return usual_step <= MAX_NUMBER_STEP
+    if usual_step != 1 or values[0] // 100 != values[-1] // 100:
         return False
-    usual = np.median(intervals)
-    return bool(np.mean(np.abs(intervals - usual) <= _MAX_JITTER * usual + 1) >= _MIN_REGULAR)
+    if len(runs) == 1:
+        return True
+    is_spelled_out = "day" in matches[0].re.groupindex and bool(matches[0]["separator"])
+    carries = values[-1] % 100 == _LAST_SECOND
+    begins_anew = all(min(run) <= 1 for run in runs.values())
+    return (is_consecutive or begins_anew) and not (is_spelled_out or carries)
 
 
-def _read_date(expression: re.Pattern[str], name: str) -> DatedName | None:
-    if (match := expression.search(name)) is None:
+def _pass_midnight(dates: dict[str, DatedName]) -> dict[str, DatedName]:
+    """Move times without a date to the next day, if they continue the evening without a pause."""
+    times = sorted(one.seconds for one in dates.values())
+    gaps = sorted((after - before, after) for before, after in pairwise(times))
+    if len(gaps) < 2:
+        return dates
+    (second_longest, _), (longest, start) = gaps[-2:]
+    across_midnight = times[0] + _DAY_S - times[-1]
+    if not across_midnight <= 2 * second_longest < longest:
+        return dates
+    return {
+        stem: replace(one, seconds=one.seconds + _DAY_S) if one.seconds < start else one
+        for stem, one in dates.items()
+    }
+
+
+def _read_date(match: re.Match[str] | None) -> DatedName | None:
+    if match is None:
         return None
     fields = {key: value.lower() for key, value in match.groupdict().items() if value}
     month = fields.get("month", "1")
@@ -93,5 +160,6 @@ def _read_date(expression: re.Pattern[str], name: str) -> DatedName | None:
     with suppress(ValueError):
         time = datetime(year, month_number, int(fields.get("day", 1)), hour, minute, second)
         seconds = (time - datetime(2000, 1, 1)).total_seconds() + float("0." + fields.get("fraction", "0"))
-        return DatedName(seconds, expression.sub("@", name, 1))
+        rest = match.string[: match.start()] + TIME + match.string[match.end() :]
+        return DatedName(seconds, rest, "hour" in fields, "second" in fields)
     return None

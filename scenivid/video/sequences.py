@@ -7,32 +7,31 @@ one video.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import partial
-from itertools import groupby, takewhile
+from collections.abc import Sequence
+from itertools import compress, groupby, takewhile
 from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import InputError, count_noun, join_names
-from scenivid.video.dated_names import DatedName, read_dates
+from scenivid.video.image_order import ImageName, find_running_number, frame_numbers, group_by, read_names
 from scenivid.video.patterns import match_pattern
 
 _DIGITS = re.compile(r"([0-9]+)")
 _MAX_VARIANTS = 6
-"""A second number with at most this many values names a camera or render pass, not a time or scene."""
+"""A second number with at most this many values names a camera or render pass, not a time or scene. So many
+times name runs."""
 _MAX_LISTED = 4
 """Sequences that a message lists."""
 
 
 def find_sequences(names: Sequence[str]) -> list[list[str]]:
     """The sequences among file names, each in the given order; none if most names belong to no sequence."""
-    dates = read_dates(names)
-    groups = _group_by(names, lambda name: tuple(_parts(dates[name].rest if name in dates else name)[::2]))
-    groups = [part for group in groups for part in _split_by_format(group, dates)]
-    sequences = [part for group in groups for part in _split_by_variant(group, dates) if len(part) > 1]
+    groups = group_by(read_names(names), lambda image: image.text)
+    for split in (_split_by_format, _split_by_variant, _split_by_run):
+        groups = [part for group in groups for part in split(group)]
+    sequences = [[image.name for image in group] for group in groups if len(group) > 1]
     return sequences if 2 * sum(map(len, sequences)) > len(names) else []
 
 
@@ -81,18 +80,6 @@ def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.in
     return np.arange(len(names))
 
 
-def frame_numbers(names: Sequence[str]) -> list[int]:
-    """The last number of each name; none if the names differ in anything else, or if it is part of a time."""
-    stems = [Path(name).stem for name in names]
-    digits = [re.findall(r"\d+", stem) for stem in stems]
-    if not all(digits) or len({re.sub(r"\d+(?=\D*$)", "", stem) for stem in stems}) > 1:
-        return []
-    numbers = [int(groups[-1]) for groups in digits]
-    is_time = len({one.seconds for one in read_dates(names).values()}) > 1
-    # A short count after a date, as in 20260501_0001.png, reads as a time too.
-    return [] if is_time and max(numbers) >= 60 else numbers
-
-
 def _parts(name: str) -> list[str]:
     """Split a name without its suffix into alternating text and numbers, starting with text."""
     return _DIGITS.split(name.rpartition(".")[0].lower())
@@ -102,36 +89,37 @@ def _numbers(name: str) -> tuple[int, ...]:
     return tuple(int(part) for part in _parts(name)[1::2])
 
 
-def _group_by(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list[str]]:
-    groups = defaultdict[Hashable, list[str]](list)
-    for name in names:
-        groups[key(name)].append(name)
-    return list(groups.values())
+def _split_by_format(images: list[ImageName]) -> list[list[ImageName]]:
+    """Split the images by file suffix if a frame number occurs twice, as in 0001.png and 0001.jpg."""
+    if len({(image.numbers, image.seconds, image.mark) for image in images}) == len(images):
+        return [images]
+    return group_by(images, lambda image: image.name.rpartition(".")[2].lower())
 
 
-def _split_by_format(names: list[str], dates: Mapping[str, DatedName]) -> list[list[str]]:
-    """Split the names by file suffix if a frame number occurs twice, as in 0001.png and 0001.jpg."""
-    if len({(_numbers(name), name in dates and dates[name].seconds) for name in names}) == len(names):
-        return [names]
-    return _group_by(names, lambda name: name.rpartition(".")[2].lower())
+def _split_by_variant(images: list[ImageName]) -> list[list[ImageName]]:
+    """Split the images by a camera or pass number, as in cam1_0001.png and cam2_0001.png, if any."""
+    numbers = [image.numbers for image in images]
+    times = [image.seconds for image in images]
+    for index in range(len(images[0].numbers)):
+        values = [each[index] for each in numbers]
+        variants = dict.fromkeys(values)
+        if not 1 < len(variants) <= _MAX_VARIANTS:
+            continue
+        counters = len({each[:index] + each[index + 1 :] for each in numbers})
+        share_counters = len(variants) <= counters and 1.5 * counters <= len(images)
+        turns = len(list(groupby(value for _, value in sorted(zip(times, values, strict=True)))))
+        take_turns = len(variants) <= len({*times}) and turns > len(variants)
+        if share_counters or take_turns:  # cameras needn't fire together
+            return [list(compress(images, (value == one for value in values))) for one in variants]
+    return [images]
 
 
-def _split_by_variant(names: list[str], dates: Mapping[str, DatedName]) -> list[list[str]]:
-    """Split the names by a camera or pass number, as in cam1_0001.png and cam2_0001.png, if they have one."""
-    is_dated = all(name in dates for name in names)
-    numbers = {name: _numbers(dates[name].rest if is_dated else name) for name in names}
-    for index in range(len(numbers[names[0]])):
-        groups = _group_by(names, partial(lambda index, name: numbers[name][index], index))
-        if is_dated:  # cameras needn't fire together, but they take turns
-            by_time = sorted((dates[name].seconds, numbers[name][index]) for name in names)
-            moments = len({seconds for seconds, _ in by_time})
-            overlap = len(list(groupby(value for _, value in by_time))) > len(groups)
-        else:
-            moments = len({each[:index] + each[index + 1 :] for each in numbers.values()})
-            overlap = 1.5 * moments <= len(names)
-        if 1 < len(groups) <= min(_MAX_VARIANTS, moments) and overlap:
-            return groups
-    return [names]
+def _split_by_run(images: list[ImageName]) -> list[list[ImageName]]:
+    """Split the images by their time if that is the start of a run, whose count begins anew."""
+    runs = group_by(images, lambda image: image.seconds)
+    if len(runs) > _MAX_VARIANTS or len({image.numbers for image in images}) == len(images):
+        return [images]
+    return runs if sum(find_running_number(run) is not None for run in runs) > 1 else [images]
 
 
 def _pattern(names: Sequence[str]) -> str:

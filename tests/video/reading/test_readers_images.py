@@ -13,8 +13,9 @@ from make_clips import FRAMES, fingerprint_image, index_of
 from PIL import Image
 
 from scenivid.errors import InputError
+from scenivid.video.image_order import natural_key
 from scenivid.video.open import open_video, probe
-from scenivid.video.reading.images.stills import decode_image, natural_key, read_image
+from scenivid.video.reading.images.stills import decode_image, read_image
 
 
 def save(path: Path, image: np.ndarray) -> Path:

@@ -20,10 +20,11 @@ from scenivid.errors import InputError, count_noun, join_names
 from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
-from scenivid.video.dated_names import read_dates
+from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
+from scenivid.video.image_order import frame_numbers, order_images
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.clips import batched
@@ -33,7 +34,7 @@ from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, re
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
-from scenivid.video.sequences import describe_sequences, find_sequences, frame_numbers, select_sequence
+from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
 
 _MAX_LISTED = 5
 """Files that a message lists."""
@@ -48,20 +49,19 @@ image_info = partial(
 """Builds a `VideoInfo` with the fields that all images have in common."""
 
 
-def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
-    """Sort key under which frame2.png comes before frame10.png."""
-    parts = re.split(r"(\d+)", name.lower())
-    return tuple((0, int(part)) if part.isdecimal() else (1, part) for part in parts if part)
-
-
 def frame_paths(folder: Path) -> list[Path]:
-    """The images in a folder, those that match a pattern, or a single file, by date or in natural order.
+    """The images in a folder, those that match a pattern, or a single file, in the order of `order_images`.
 
     Raises:
         InputError: it can't be read or holds no image.
     """
+    directory = folder if folder.is_dir() else folder.parent
+    return [directory / name for name in order_images(_list_names(folder)).names]
+
+
+def _list_names(folder: Path) -> list[str]:
     if folder.is_file():
-        return [folder]
+        return [folder.name]
     pattern = folder if is_pattern(folder) else None
     try:
         entries = (folder if pattern is None else folder.parent).iterdir()
@@ -70,15 +70,12 @@ def frame_paths(folder: Path) -> list[Path]:
         raise InputError(f"{folder}: no such folder") from exc
     except PermissionError as exc:
         raise InputError(f"{folder}: no permission to read it") from exc
-    paths = [path for path in paths if not path.name.startswith(".")]
+    names = [path.name for path in paths if not path.name.startswith(".")]
     if pattern is not None:
-        matches = set(match_pattern(pattern, [path.name for path in paths]))
-        paths = [path for path in paths if path.name in matches]
-    if not paths:
+        names = match_pattern(pattern, names)
+    if not names:
         raise InputError(f"{folder}: contains no frames (looked for {', '.join(STILL_SUFFIXES)})")
-    dates = read_dates([path.name for path in paths])
-    times = {name: date.seconds for name, date in dates.items()}
-    return sorted(paths, key=lambda path: (times.get(path.name, 0), natural_key(path.name), path.name))
+    return names
 
 
 def _sequence_paths(folder: Path) -> list[Path]:
@@ -90,10 +87,10 @@ def _sequence_paths(folder: Path) -> list[Path]:
         ]
         if absent := absent if pattern is None else match_pattern(pattern, absent):
             raise InputError(f"{directory}: {join_names(absent, _MAX_LISTED)}: {cloud.NOT_DOWNLOADED}")
-    paths = frame_paths(folder)
-    if pattern is not None:
-        return paths
-    return [folder / name for name in select_sequence(folder, [path.name for path in paths])]
+    names = order_images(_list_names(folder)).names
+    if pattern is None and len(selected := select_sequence(folder, names)) < len(names):
+        names = order_images(selected).names  # strays have no say in how the names are read
+    return [directory / name for name in names]
 
 
 def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
@@ -129,19 +126,19 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
     initial = ReadDiagnostics(info.path, settings.strict)
     if absent := missing_numbers([info.names[index] for index in window]):
         initial.note(absent)
-    strays = sorted({path.name for path in frame_paths(info.path)} - set(info.names))
+    strays = sorted({*_list_names(info.path)} - {*info.names})
     if strays:
         initial.note(f"omitted, as not part of the image sequence: {join_names(strays, _MAX_LISTED)}")
     if not info.path.is_dir() and len(sequences := find_sequences(info.names)) > 1:
-        description = describe_sequences(sequences)
-        order = "dates" if read_dates(info.names) else "names"
-        initial.note(f"the pattern matches {description}: they are joined in the order of their {order}")
+        initial.note(f"the pattern matches {describe_sequences(sequences)}: they are joined")
+    if order := order_images(info.names).note:
+        initial.note(order)
 
     def report_added_frames(diagnostics: ReadDiagnostics) -> None:
         """Report frames that another program has added in the meantime."""
         if window.stop < len(info.names) or info.path.is_file():
             return
-        added = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
+        added = len({*_list_names(info.path)} - {*info.names, *strays})
         if added:
             frames = "1 frame was" if added == 1 else f"{added} frames were"
             diagnostics.loss(f"{frames} added to the folder while it was being read: run again", added)
@@ -175,10 +172,10 @@ def listed_images_reader(
 
 
 def missing_numbers(names: Sequence[str]) -> str:
-    """Describe the gaps in the numbering of `names`, which are in natural order; empty if there are none."""
+    """Describe the gaps in the numbering of `names`, which are in order; empty if there are none."""
     indices = frame_numbers(names)
     jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
-    if not jumps or indices[-1] - indices[0] > 4 * len(names):
+    if not jumps or indices[-1] - indices[0] > MAX_NUMBER_STEP * len(names):
         return ""  # numbers that don't count frames
     gaps = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)

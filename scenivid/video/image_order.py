@@ -1,0 +1,219 @@
+"""The order of images, as their file names give it.
+
+A running number decides the order. A time decides only where there is none, and without either, the names are
+in natural order. If two readings disagree, a note says which one was used.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import pairwise
+from statistics import median
+from typing import TypeVar
+
+import numpy as np
+
+from scenivid.video.dated_names import MAX_NUMBER_STEP, TIME, DatedName, read_dates
+
+T = TypeVar("T")
+
+_MOST = 0.75
+"""The share of the names that must follow a scheme. The others were repeated, or follow a lost image."""
+_DIGITS = re.compile(r"([0-9]+)")
+_MARK = re.compile(r"(?P<rest>.*?)(?:[-_.~ ]| ?\()(?P<mark>[0-9]{1,3})\)?")
+"""How cameras tell the photographs of one second apart: " (1)", "-1" or "_01" at the end."""
+_MAX_MARK = 99
+"""No camera takes more photographs in a second."""
+_MILLISECOND_DIGITS = 3
+_MAX_JITTER = 0.25
+"""Fraction of the usual interval by which those of a time-lapse may differ, plus a second of rounding."""
+_MIN_REGULAR = 0.7
+"""Share of its intervals that are regular. The others are pauses, such as nights."""
+_MIN_SLOW_FRAMES = 8
+"""Fewer photographs are often evenly spaced by chance, so they must also follow each other closely."""
+_MAX_CLOSE_S = 600
+"""The longest interval at which they do."""
+
+
+@dataclass(frozen=True)
+class ImageName:
+    """The parts of a file name."""
+
+    name: str
+    rest: str
+    """In lower case, without its suffix and its `mark`, and with `TIME` in place of its `date`."""
+    date: DatedName | None = None
+    mark: int | None = None
+    """Its count among the photographs of one second."""
+
+    @property
+    def seconds(self) -> float:
+        """Its time; 0 without one."""
+        return self.date.seconds if self.date else 0.0
+
+    @property
+    def text(self) -> tuple[str, ...]:
+        """What lies before, between and after the `numbers`."""
+        return tuple(_DIGITS.split(self.rest)[::2])
+
+    @property
+    def numbers(self) -> tuple[int, ...]:
+        return tuple(map(int, _DIGITS.findall(self.rest)))
+
+
+@dataclass(frozen=True)
+class ImageOrder:
+    """File names in their order."""
+
+    names: list[str]
+    note: str = ""
+    """Which reading of the names was used, if there is another."""
+
+
+def order_images(names: Sequence[str]) -> ImageOrder:
+    """Apply the rule of this module. The most common form of name decides which part of it applies."""
+    images = sorted(read_names(names), key=lambda image: (natural_key(image.name), image.name))
+    by_name = [image.name for image in images]
+    by_time = [image.name for image in sorted(images, key=_time_key)]
+    usual = max(group_by(images, lambda image: image.text), key=len)
+    has_times = _has_times(images)
+    if find_running_number(usual) is not None:
+        ordered = [image.name for image in sorted(images, key=_number_key)] if has_times else by_name
+        used = "their running number, and not by the times in their names"
+        is_disputed = has_times and not ordered == by_time == by_name
+    else:
+        ordered = by_time
+        # Of several parts of a name that vary, any could be the one that counts.
+        varying = has_times + sum(len({*column}) > 1 for column in _columns(usual))
+        has_parts = varying > 1 or any(image.mark is not None for image in images)
+        used = "the times in their names" if any(image.date for image in images) else "their names"
+        used += ", with their numbers from left to right" if has_parts else ""
+        is_ambiguous = any(image.date and image.date.is_ambiguous for image in images)
+        is_disputed = ordered != by_name or has_parts or is_ambiguous
+    note = f"the images are ordered by {used}: from {ordered[0]} to {ordered[-1]}"
+    return ImageOrder(ordered, note if is_disputed else "")
+
+
+def read_names(names: Sequence[str]) -> list[ImageName]:
+    """Split each name into its parts. What a number means depends on the other names."""
+    images = _read_folder(frozenset(names))
+    return [images[name] for name in names]
+
+
+def find_running_number(images: Sequence[ImageName]) -> int | None:
+    """The index of the number that counts these images, which have the same `text`; None if none does."""
+    columns = _columns(sorted(images, key=_number_key))
+    for index, values in enumerate(columns):
+        steps = [after - before for before, after in pairwise(values)]
+        if not steps or not steps[0] or min(steps) < 0 or len({*values}) < _MOST * len(values):
+            continue  # it begins more than once
+        follows_time = TIME in images[0].text[index]
+        if follows_time and len(_DIGITS.findall(images[0].rest)[index]) == _MILLISECOND_DIGITS:
+            is_count = median(steps) == 1  # unlike milliseconds
+        else:
+            is_count = median(steps) <= MAX_NUMBER_STEP or (len(steps) > 1 and len({*steps}) == 1)
+        if is_count:
+            return index
+    return None
+
+
+def frame_numbers(names: Sequence[str]) -> list[int]:
+    """Each name's running number among times, or else its last number if nothing else varies; or none."""
+    images = read_names(names)
+    if len({(image.text, image.mark) for image in images}) != 1:
+        return []
+    columns = _columns(images)
+    if _has_times(images):
+        index = find_running_number(images)
+        return [] if index is None else list(columns[index])
+    return list(columns[-1]) if columns and all(len({*column}) == 1 for column in columns[:-1]) else []
+
+
+def is_time_lapse(names: Sequence[str]) -> bool:
+    """Whether all names are dated at regular intervals, unlike the photos of a trip."""
+    images = read_names(order_images(names).names)
+    moments = {(image.seconds, image.mark) for image in images if image.date}
+    if not 2 < len(moments) == len(names):
+        return False
+    intervals = np.diff([image.seconds for image in images])
+    usual = np.median(intervals)
+    if len(names) < _MIN_SLOW_FRAMES and usual > _MAX_CLOSE_S:
+        return False
+    return bool(np.mean(np.abs(intervals - usual) <= _MAX_JITTER * usual + 1) >= _MIN_REGULAR)
+
+
+def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
+    """Sort key under which frame2.png comes before frame10.png."""
+    parts = re.split(r"(\d+)", name.lower())
+    return tuple((0, int(part)) if part.isdecimal() else (1, part) for part in parts if part)
+
+
+def group_by(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
+    """Group items by a key, keeping their order."""
+    groups: dict[Hashable, list[T]] = {}
+    for item in items:
+        groups.setdefault(key(item), []).append(item)
+    return list(groups.values())
+
+
+def _time_key(image: ImageName) -> tuple[float, int]:
+    return image.seconds, -1 if image.mark is None else image.mark
+
+
+def _number_key(image: ImageName) -> tuple[object, ...]:
+    return natural_key(image.rest), _time_key(image)
+
+
+def _columns(images: Sequence[ImageName]) -> list[tuple[int, ...]]:
+    """The values of each number, in images with the same `text`."""
+    return list(zip(*(image.numbers for image in images), strict=True))
+
+
+def _has_times(images: Sequence[ImageName]) -> bool:
+    return len({image.seconds for image in images}) > 1
+
+
+@lru_cache(maxsize=2)  # sorting, grouping and the notes read the same names
+def _read_folder(names: frozenset[str]) -> dict[str, ImageName]:
+    stems = {name: (name.rpartition(".")[0] or name).lower() for name in sorted(names)}
+    dates = read_dates(list(dict.fromkeys(stems.values())))
+    images = {
+        name: ImageName(name, dates[stem].rest, dates[stem]) if stem in dates else ImageName(name, stem)
+        for name, stem in stems.items()
+    }
+    timed = [_split_mark(image) for image in images.values() if image.date and image.date.has_seconds]
+    return images | {image.name: image for image in _confirm_marks(timed)}
+
+
+def _split_mark(image: ImageName) -> ImageName:
+    match = _MARK.fullmatch(image.rest)
+    return replace(image, rest=match["rest"], mark=int(match["mark"])) if match else image
+
+
+def _confirm_marks(images: Sequence[ImageName]) -> Iterator[ImageName]:
+    """Yield the images whose last number counts within a second, and is no camera, frame or millisecond."""
+    for group in group_by(images, lambda image: image.text):
+        by_second = group_by(sorted(group, key=_time_key), lambda image: (image.seconds, image.rest))
+        marks = [image.mark for image in group if image.mark is not None]
+        if not marks or max(marks) > _MAX_MARK:
+            continue
+        if len(marks) < len(group):  # the first of each second has no mark
+            is_counted = _begin_with(None, by_second)
+        else:
+            # If each moment has several images, and the moments lie apart, they are cameras or runs.
+            seconds = sorted({image.seconds for image in group})
+            gaps = [after - before for before, after in pairwise(seconds)]
+            sizes = Counter(map(len, by_second))
+            is_one_camera = bool(gaps) and (median(gaps) <= 1 or 2 * sizes[1] >= len(by_second))
+            follows_time = group[0].rest.rstrip("z").endswith(TIME)
+            is_counted = is_one_camera and follows_time and _begin_with(min(marks), by_second[1:])
+        if is_counted:
+            yield from group
+
+
+def _begin_with(mark: int | None, by_second: Sequence[Sequence[ImageName]]) -> bool:
+    return sum(images[0].mark == mark for images in by_second) >= _MOST * len(by_second)
