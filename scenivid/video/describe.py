@@ -19,14 +19,10 @@ from av.video.stream import VideoStream
 from scenivid.errors import InputError
 from scenivid.video.colour_tags import color_info, component_bits, has_alpha
 from scenivid.video.container import decoder_of, packets_of
+from scenivid.video.headers.nal import is_idr
 from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
 from scenivid.video.rationals import to_fraction
 from scenivid.video.side_data import SideData, frame_side_data, read_side_data
-
-_IDR_SYNTAX = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
-"""How to recognise IDR frames without leading pictures. For each codec: the byte of the extradata that gives
-the size of NAL length fields (ISO 14496-15); then shift, mask and value of the NAL unit type (ITU-T H.264 and
-H.265, table 7-1)."""
 
 
 def first_frame(container: InputContainer, stream: VideoStream, path: Path) -> VideoFrame:
@@ -63,25 +59,12 @@ def _flush_idr_frame(decoder: VideoCodecContext, packet: Packet[VideoStream]) ->
 
     Decoding those packets takes a tenth of a second at 3840×2160.
     """
-    if not _is_idr(decoder, packet):
+    if not is_idr(decoder, packet):
         return []
     if frames := decoder.decode(None):
         return frames
     decoder.flush_buffers()
     return decoder.decode(packet)
-
-
-def _is_idr(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> bool:
-    header = decoder.extradata or b""
-    length_byte, shift, mask, idr_type = _IDR_SYNTAX.get(decoder.name, (len(header), 0, 0, 0))
-    if len(header) <= length_byte or header[0] != 1:
-        return False
-    size, data, pos = (header[length_byte] & 3) + 1, memoryview(packet), 0
-    while pos + size < len(data):
-        if data[pos + size] >> shift & mask == idr_type:
-            return True
-        pos += size + int.from_bytes(data[pos : pos + size], "big")
-    return False
 
 
 _WITHOUT_SIDE_DATA = ("png", "apng")

@@ -14,6 +14,7 @@ from av.video.stream import VideoStream
 from scenivid.pixels import Clip
 from scenivid.video.container import decoder_of, decoder_options, open_container, packets_of
 from scenivid.video.headers.heif import is_grid
+from scenivid.video.headers.nal import is_seek_point
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.clips import frames_to_clips
 from scenivid.video.reading.diagnostics import ReadDiagnostics
@@ -29,7 +30,7 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
     """Read the first frame at least `at` seconds into the video, exactly as `open_video` would.
 
     `info` comes from `probe`. Returns None if seeking is not reliable (other containers, interlaced or
-    damaged frames, the end of the video); use `open_video` then.
+    damaged frames, intra refresh, the end of the video); use `open_video` then.
     """
     if info.names or info.frames == 1 or not info.container.startswith(_INDEXED) or is_grid(info.path):
         return None
@@ -66,7 +67,9 @@ def _decode_towards(container: InputContainer, stream: VideoStream, target_pts: 
     """Decode from the current position, skipping non-reference frames before `target_pts`."""
     decoder = decoder_of(stream)
     can_skip = decoder.name in _DISPOSABLE
-    for packet in packets_of(container, stream):
+    for index, packet in enumerate(packets_of(container, stream)):
+        if index == 0 and not is_seek_point(decoder, packet):
+            return
         if not packet.size and packet.pts is not None:
             continue  # an empty sample; the decoder would take it for the end
         if can_skip:

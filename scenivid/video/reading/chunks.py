@@ -13,6 +13,7 @@ from av.packet import Packet
 from av.stream import Stream
 
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.headers.nal import is_seek_point
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.timeline import Timeline
 
@@ -59,6 +60,7 @@ def _group_packets(packets: Iterator[Packet[Any]], first: int, last: int) -> Ite
     for packet in packets:
         if not packet.size or packet.pts is None:
             continue
+        packet.is_keyframe = is_seek_point(packet.stream.codec_context, packet)  # decord seeks by this flag
         if packet.is_keyframe and packet.pts > last:
             break
         if packet.is_keyframe and (packet.pts <= first or size >= CHUNK_BYTES):

@@ -16,6 +16,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.headers.nal import is_seek_point
 from scenivid.video.rationals import to_fraction
 from scenivid.video.reading.decoding import decode
 from scenivid.video.reading.integrity.check import check_integrity
@@ -78,7 +79,7 @@ def _timeline_from_packets(
     packets = 0
     hidden: list[tuple[int, int]] = []
     ordered = True
-    truncated = open_gops = failed = False
+    truncated = open_gops = failed = has_keyframe_flags = False
     try:
         for packet in make_continuous(packets_of(container, stream), clock):
             if not packet.size:
@@ -90,7 +91,8 @@ def _timeline_from_packets(
             if truncated and not clock.near_discontinuity(packet.pos, _DISCONTINUITY_BYTES):
                 corrupt.append(packet.pts)
             ordered = ordered and (not shown or packet.pts > shown[-1][0])
-            if packet.is_keyframe:
+            has_keyframe_flags = has_keyframe_flags or packet.is_keyframe
+            if is_seek_point(stream.codec_context, packet):
                 keys.append(packet.pts)
             open_gops = open_gops or (bool(keys) and packet.pts < keys[-1])
             if packet.is_discard:
@@ -101,6 +103,8 @@ def _timeline_from_packets(
         if not shown:
             raise InputError(f"{path}: can't be read beyond packet {packets} ({exc.strerror})") from exc
         failed = True
+    if has_keyframe_flags and not keys:
+        return None  # it begins at a recovery point, and only decoding tells which frame is the first
     if truncated and shown:
         shown.pop()
         corrupt = corrupt[:-1]

@@ -22,7 +22,7 @@ class Timeline:
     durations: tuple[int, ...]
     """Lengths in time-base units, one for each of `pts`; 0 where the container doesn't say."""
     keys: tuple[int, ...] = ()
-    """Increasing presentation times of all keyframes, shown or not; empty if `from_decoding`."""
+    """Increasing times of the keyframes that are seek points, shown or not; empty if `from_decoding`."""
     open_gops: bool = False
     """Some frames are decoded after a keyframe but shown before it: seeking there would lose them."""
     incomplete: bool = False
