@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, fields, replace
 from fractions import Fraction
@@ -134,7 +133,7 @@ class StylizeSettings(SettingsFields):
 
     def _inherit(self, previous: ResolvedStyle) -> None:
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
-        object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
+        object.__setattr__(self, "style", canonical_name(self.style))
         passed = vars(self).pop("_passed", STYLE_OPTIONS)
         if previous is _UNRESOLVED:
             is_default = "style" not in passed and self.style == DEFAULT_STYLE

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import re
 from pathlib import Path
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ArgumentTypeError, ConfigError
+from scenivid.machine.arguments import describe_value
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import is_reserved_name
 from scenivid.options import EMPTY_STYLE
@@ -18,11 +20,16 @@ PUBLISHED_STYLES = (SHINKAI,)
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
 
 
-def canonical_name(name_or_path: str) -> str:
+def canonical_name(style: object) -> str:
     """Normalise a `--style` value: `CEL` becomes cel, and a path gets the Unicode form that it has on disk.
 
-    An unknown name is returned unchanged, and an empty one raises `ConfigError`.
+    An unknown name is returned unchanged, and an empty one, or anything but a text or a path, raises
+    `ConfigError`.
     """
+    name_or_path = os.fspath(style) if isinstance(style, os.PathLike) else style
+    if not isinstance(name_or_path, str):
+        valid = 'a name from `scenivid styles list`, the path of a style, or "none" for no style'
+        raise ArgumentTypeError(f"style must be {valid}, got {describe_value(style)}")
     if not name_or_path.strip():
         raise ConfigError(EMPTY_STYLE)
     if name_or_path == "none" or (name_or_path.islower() and style_files(name_or_path)):

@@ -44,6 +44,13 @@ def test_every_flag_of_every_function_is_checked():
                 function(*required, **{name: b"False"})  # `deflicker` takes any str for a path
 
 
+@pytest.mark.parametrize("style", [None, 3, b"cel"])
+@pytest.mark.parametrize("function", [StylizeSettings, scenivid.load_style])
+def test_a_style_that_is_no_name_or_path_is_refused_with_the_valid_values(function, style):
+    with pytest.raises(scenivid.ArgumentTypeError, match=r'^style must be a name .* or "none" for no style'):
+        function(style)
+
+
 def test_a_text_is_not_read_as_a_list_of_letters():
     with pytest.raises(scenivid.ArgumentTypeError, match="styles must be a list"):
         SheetSettings(styles="cel")
