@@ -30,6 +30,7 @@ from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
+from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
 from scenivid.video.patterns import check_output
 
@@ -119,7 +120,7 @@ def stylize_in_parts(
         output,
         {name: sum(report.stages[name] for report in reports) for name in last.stages},
         last.settings | {"parts": len(plan.firsts) if plan else 1},
-        tuple(dict.fromkeys([*coordinator.notes, *(note for report in reports for note in report.notes)])),
+        tuple(merge_notes([*coordinator.notes, *(note for report in reports for note in report.notes)])),
         frames_expected=last.frames + lost,
         frames_lost=lost,
         effects=last.effects,
@@ -290,14 +291,16 @@ def stylize_part(context: WorkerContext, job: SplitJob, first: int, stop: int | 
 def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report:
     """Join the segments that all workers have encoded into the output file, without re-encoding."""
     journal, outcomes = Journal(job.work_folder, job.fingerprint), Outcomes()
+    notes = plan.end.notes
     for first in plan.firsts:
         part = job.read_part(first)
         assert part is not None, "every part is finished"
         journal.segments += [replace(segment, place=_part_folder(first)) for segment in part.segments]
         journal.resolved = part.resolved
         outcomes.merge(part.boundary.outcomes if part.boundary else None)
+        notes += tuple(part.boundary.notes) if part.boundary else ()  # an earlier run may have finished it
     with atomic.output_errors(job.work_folder):
-        journal.save_boundary(replace(plan.end, outcomes=outcomes.stored()), ())
+        journal.save_boundary(replace(plan.end, notes=notes, outcomes=outcomes.stored()), ())
     with job.open_session(journal, context, finalize=True) as session:
         session.stylize(0)
     return make_report(session, plan.end.frames, job.output)

@@ -38,6 +38,7 @@ from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
 from scenivid.stages.shots import States, frame_checksum
 from scenivid.stages.stylize.fetch import Fetch
@@ -115,7 +116,7 @@ class Session:
         # Only the pass that completes the output can know that an effect never did anything.
         idle = self._outcomes.notes if self._journal.finalize else []
         notes = [*self._earlier_notes, *self._reader.notes, *self.writer.notes, *self._notes, *idle]
-        return list(dict.fromkeys(notes))
+        return merge_notes(notes)
 
     @property
     def applied_effects(self) -> tuple[str, ...]:
@@ -177,7 +178,7 @@ class Session:
 
     def _boundary(self, done: int) -> Boundary:
         last, seeks, ticks = str(self._last_pts), self._reader.seeks, self.writer.ticks
-        notes = tuple(dict.fromkeys([*self._earlier_notes, *self._reader.notes, *self._notes]))
+        notes = tuple(merge_notes([*self._earlier_notes, *self._reader.notes, *self._notes]))
         return Boundary(done, last, self._last_checksum, seeks, ticks, notes, self._outcomes.stored())
 
     def _end_segment(self, done: int, states: States) -> None:

@@ -17,8 +17,11 @@ from small_runs import Stop, read_array
 
 import scenivid
 from scenivid.cli import main
+from scenivid.cluster.pool import InlinePool
+from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import session
 from scenivid.engine.prestylized.reader import PrestylizedReader
+from scenivid.stages.colour_memory.flash_note import merge_notes, write_flash_note
 from scenivid.stages.shots import SegmentLengths
 
 COUNT = 30
@@ -253,6 +256,73 @@ def test_one_note_names_the_flashes_and_black_frames_that_stay(tmp_path, monkeyp
 def stop(done, total):
     if done > 15:
         raise Stop
+
+
+@pytest.mark.parametrize(("is_split", "is_resumed"), [(False, True), (True, False), (True, True)])
+def test_a_resumed_or_split_run_has_one_note_on_its_flashes(tmp_path, monkeypatch, is_split, is_resumed):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7, 5))
+    shots = np.where(TIMES < 12, pan(), pan(1))
+    video = write(tmp_path / "in.mkv", shots * np.where(np.isin(TIMES, (5, 22)), 1, 0.5))
+    settings = scenivid.StylizeSettings("none", prestylized=video, device="cpu", resume=True)
+
+    def render(progress):
+        if is_split:
+            return stylize_in_parts(video, tmp_path / "out.mp4", settings, InlinePool(), progress)
+        return scenivid.stylize(video, tmp_path / "out.mp4", settings, progress)
+
+    if is_resumed:
+        with pytest.raises(Stop):
+            render(stop)
+    report = render(None)
+    assert report.settings.get("parts", 1) == 1 + is_split
+    assert [note for note in report.notes if "flashes" in note] == [write_flash_note([5, 22])]
+
+
+def test_long_notes_on_flashes_merge_into_that_of_a_whole_run():
+    parts = write_flash_note(range(14, 50)), "another note", write_flash_note(range(15))
+    assert merge_notes(parts) == merge_notes(parts * 2) == [write_flash_note(range(50)), "another note"]
+    assert "frame 19 and more" in write_flash_note(range(50))
+
+
+PASSERS_BY = {"patterned": 0.4 * pan(1)[0], "dark": (45, 35, 30), "bright": (200, 190, 60)}
+PATHS = {
+    "jumps": {14: (0, 38), 15: (26, 64)},
+    "stays": {14: (0, 50), 15: (0, 50)},
+    "covers all": {14: (0, 64), 15: (0, 64)},
+    "sweeps": {time: (12 * time - 170, 12 * time - 120) for time in range(11, 20)},
+}
+"""The columns that are covered in some frames."""
+
+
+def pass_by(scene, passer_by, path):
+    covered = np.zeros((COUNT, 1, 64, 1), bool)
+    for time, (left, right) in PATHS[path].items():
+        covered[time, :, max(left, 0) : right] = True
+    return np.where(covered, PASSERS_BY[passer_by], scene)
+
+
+@pytest.mark.parametrize("path", PATHS)
+@pytest.mark.parametrize("passer_by", PASSERS_BY)
+def test_a_passer_by_is_no_change_of_the_light(tmp_path, passer_by, path):
+    scene = pass_by(np.where(ROWS < 16, (120, 160, 210), pan()), passer_by, path)
+    pumping = scene * (1 + 0.05 * np.sin(2.4 * TIMES))
+    video = write(tmp_path / "in.mkv", pumping)
+    result, notes = run(video, video)
+    assert np.abs(result - scene).max() < np.abs(pumping - scene).max() + 2 and not notes
+    assert np.median(errors(result, scene)) < 1
+
+
+def test_a_passer_by_is_not_printed_into_a_clipped_sky(tmp_path):
+    scene = np.where(ROWS < 16, 400, pan())
+    scene[14, :, :16] = PASSERS_BY["dark"]
+    video = write(tmp_path / "in.mkv", scene * np.where(TIMES == 14, 0.9, 1 + 0.05 * np.sin(2.4 * TIMES)))
+    assert np.delete(run(video, video)[0], 14, 0)[:, :16].min() == 255
+
+
+def test_waves_whose_detail_changes_in_each_frame_still_lose_their_pumping(tmp_path):
+    waves = np.stack([pan(seed)[0] for seed in range(COUNT)]) / 3 + 3 * ROWS
+    video = write(tmp_path / "in.mkv", waves * (1 + 0.05 * NOISE))
+    assert steps(run(video, video)[0] - waves, True) < 0.3 * steps(waves * 0.05 * NOISE, True)
 
 
 @pytest.mark.parametrize("is_single", [True, False])

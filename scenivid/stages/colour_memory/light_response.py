@@ -20,7 +20,8 @@ from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.sampler import ends_inside
-from scenivid.stages.colour_memory.light_steps import WHITE, LightStep, find_change
+from scenivid.stages.colour_memory.light_steps import LightStep, find_change
+from scenivid.stages.colour_memory.overlap import WHITE
 
 _MAX_SHARE = 2
 """An area beside a lamp flickers more than the frame does on average."""

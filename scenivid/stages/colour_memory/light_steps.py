@@ -20,11 +20,10 @@ from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.dis import Dis
 from scenivid.motion.sampler import ends_inside
+from scenivid.stages.colour_memory.overlap import WHITE, find_overlap
 
 PIVOT = 0.45
 """The value at which the offset has no effect."""
-WHITE = 0.96
-"""Value from which a highlight may be clipped."""
 _BLACK = 2 / 255
 _ROUNDS = 2
 """Of iteratively reweighted least squares in grey, before the last one in colour."""
@@ -58,18 +57,21 @@ class LightStep:
 def estimate_flow(now: Plane, before: Plane, dis: Dis) -> Plane:
     """The flow between two thumbnails, which are RGB in [0, 1], [3, h, w]."""
     # Both are clipped at the same light. The flow would otherwise follow the edge of a clipped area.
-    gain = float(np.median(((now + _BLACK) / (before + _BLACK)).ravel()[::_SAMPLE_STEP]))
+    gain = _compare_highlights(now, before)
     now, before = np.minimum(now, gain), np.minimum(before, 1 / gain)
     return np.ascontiguousarray(np.moveaxis(dis.between(_detail(now), _detail(before)), 2, 0))
 
 
-def measure_step(now: Plane, before: Plane, flow: Plane) -> LightStep:
-    """Compare a thumbnail with the previous one, which has been warped along `flow`."""
+def measure_step(now: Plane, before: Plane, flow: Plane) -> LightStep | None:
+    """Compare a thumbnail with the previous one, warped along `flow`; None if they have little in common."""
+    overlap = find_overlap(now, before)
+    if overlap is None:
+        return None
     ratio = np.log((now + _BLACK) / (before + _BLACK))
     level = (now + before) / 2 + _BLACK
     darkness: Plane = np.asarray(PIVOT / level - 1)
     grey_ratio, grey_level, grey_darkness = (one.mean(0, keepdims=True) for one in (ratio, level, darkness))
-    precision = np.square(grey_level) * ends_inside(flow)
+    precision = np.square(grey_level) * ends_inside(flow) * overlap
     is_unclipped = np.maximum(now, before) < WHITE
     grey_precision = precision * is_unclipped.all(0)
     # Most of a frame may be black or white, and would then decide a median.
@@ -124,6 +126,14 @@ def _fit(ratio: Plane, darkness: Plane, weight: Plane) -> tuple[Plane, ...]:
 def _weigh(error: Plane, samples: NDArray[np.intp]) -> Plane:
     scale = _OUTLIER_FACTOR * np.median(np.abs(error.take(samples))) + _ROUNDING
     return np.asarray(1 / (1 + np.square(error / scale)))
+
+
+def _compare_highlights(now: Plane, before: Plane) -> float:
+    """The gain at the highest quantile that neither frame clips. Even a wrong one then clips little more."""
+    values = np.sort([frame.ravel()[::_SAMPLE_STEP] for frame in (now, before)])
+    highest = max((values < WHITE).sum(1).min() - 1, 0)
+    first, second = values[:, highest] + _BLACK
+    return float(first / second)
 
 
 def _detail(image: Plane) -> Grey:

@@ -18,13 +18,13 @@ from math import ceil
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from scenivid.errors import join_names
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.colour_memory.flash_note import write_flash_note
 from scenivid.stages.colour_memory.light_response import (
     RecentLight,
     Response,
@@ -74,8 +74,6 @@ _DIP = 0.1
 """Brightening from which the frames around such a frame belong to a dip to black, which is left alone too."""
 _SAME_LIGHT = 0.1
 """Likeness below which a lasting change, such as another lamp, lies between two frames."""
-_MAX_LISTED = 20
-"""Frames that the note lists."""
 _BAND_FRAMES = 3
 """The amplitude of rolling bands, in multiples of their change in one frame."""
 
@@ -113,13 +111,16 @@ class MeasureLight(Stage):
         return with_state(frame, self)
 
     def _observe(self, thumbnail: Plane, image: Plane, previous: RecentLight | None) -> RecentLight:
+        first = RecentLight(thumbnail, (), (Response.first(thumbnail, image),), image)
         if previous is None:
-            return RecentLight(thumbnail, (), (Response.first(thumbnail, image),), image)
+            return first
         flow = estimate_flow(thumbnail, previous.thumbnail, self._dis)
         before = warp(previous.thumbnail, flow)
-        steps = (*previous.steps, measure_step(thumbnail, before, flow))[-self._reach :]
+        if (step := measure_step(thumbnail, before, flow)) is None:
+            return first  # as at a cut, each side is corrected on its own
+        steps = (*previous.steps, step)[-self._reach :]
         if previous.image is None:  # release 1.7 has stored this state
-            return RecentLight(thumbnail, steps, (Response.first(thumbnail, image),), image)
+            return replace(first, steps=steps)
         terms = split_terms(steps[-1].terms, find_bands(steps)[0], self._size[0])
         response = measure_response((thumbnail, before), (image, previous.image), flow, terms)
         earlier = previous.responses[-min(_RESPONSE_REACH, self._reach) :]
@@ -132,7 +133,7 @@ class LightQueue:
     def __init__(self, reach: int, notes: list[str]) -> None:
         self._reach, self._notes = reach, notes
         self._waiting = deque[tuple[int, RecentLight]]()
-        self._left_alone: list[str] = []
+        self._left_alone: list[int] = []
         self._note = ""
 
     @property
@@ -170,18 +171,16 @@ class LightQueue:
         split = partial(split_terms, band_shares=band_shares, height=light.thumbnail.shape[1])
         darkest = course[near, :, 0].mean(1).argmin()
         darker = warp(responses[darkest].thumbnail, offsets[darkest])
-        overshoot = find_overshoot(light.thumbnail, darker, split(target - course[near[darkest]]))
-        return relight(clip, split(target), shares, overshoot)
+        terms = split(target)
+        overshoot = find_overshoot(light.thumbnail, terms, darker, split(target - course[near[darkest]]))
+        return relight(clip, terms, shares, overshoot)
 
     def _report(self, number: int) -> None:
         """Add a frame to the note on those that are left alone."""
-        self._left_alone.append(f"frame {number}")
+        self._left_alone.append(number)
         if self._note:
             self._notes.remove(self._note)
-        self._note = (
-            "flashes and dips to black aren't fully corrected: "
-            f"{join_names(self._left_alone, _MAX_LISTED)} (counted from 0 in the result)"
-        )
+        self._note = write_flash_note(self._left_alone)
         self._notes.append(self._note)
 
 

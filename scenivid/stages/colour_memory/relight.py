@@ -14,9 +14,11 @@ import numpy as np
 
 from scenivid.imaging import colour
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize_bilinear, resize_linear
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.colour_memory.light_steps import WHITE, find_change
+from scenivid.stages.colour_memory.light_steps import find_change
+from scenivid.stages.colour_memory.overlap import WHITE
 
 _MAX_DARKENING = 3
 """How far a channel may be darkened without such a frame, in multiples of its distance from white."""
@@ -24,12 +26,20 @@ _FLOW_ERROR = 3
 """Within a window of this side, a highlight may be misplaced in the darker frame's thumbnail."""
 _EDGE = 5
 """Within a window of this side, the pixels of a clipped area may be mixed with darker ones."""
+_SAME_SURFACE = (0.12, 0.06)
+"""How much darker than expected that frame may be, for none and for all of its effect."""
 
 
-def find_overshoot(thumbnail: Plane, darker: Plane, terms: Sequence[Plane]) -> Plane:
-    """How far `_MAX_DARKENING` would keep each channel above a darker frame that the terms correct."""
-    reference = np.maximum(darker + find_change(darker, *terms), _darkest(darker))
-    overshoot = np.maximum(_darkest(thumbnail) - _dilate(reference, _FLOW_ERROR), 0)
+def find_overshoot(
+    thumbnail: Plane, terms: Sequence[Plane], darker: Plane, darker_terms: Sequence[Plane]
+) -> Plane:
+    """How far `_MAX_DARKENING` would keep each channel above a darker frame. Terms correct their frame."""
+    reference = _dilate(
+        np.maximum(darker + find_change(darker, *darker_terms), _darkest(darker)), _FLOW_ERROR
+    )
+    # Clipping only hides light, so whatever is darker than the full correction is another surface.
+    shortfall = _dilate(thumbnail + find_change(thumbnail, *terms) - reference, _EDGE).max(0)
+    overshoot = np.maximum(_darkest(thumbnail) - reference, 0) * ramp(shortfall, *_SAME_SURFACE)
     return np.where(thumbnail < WHITE, _dilate(overshoot, _EDGE), overshoot)
 
 
