@@ -70,6 +70,7 @@ class Fingerprint:
         effects, grade = settings.effects, settings.look.grade
         values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
+        values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
         values["mask"] = effects.mask and stat_digest(effects.mask)
         if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
             values["onnx_output_range"] = settings.onnx.output_range

@@ -52,6 +52,8 @@ _MODELS_RECORDED_SINCE = 5
 """The `DRAWING_VERSION` since which journals identify all models."""
 _DEFAULTS_FILTERED_SINCE = 7
 """The `DRAWING_VERSION` since which configured defaults that don't apply to a run aren't recorded."""
+_DEFAULT_DRIFT_SINCE = 12
+"""The `DRAWING_VERSION` since which the default of `--sky-drift` is recorded as None, rather than as 1."""
 _UNVERSIONED_RECORDS = 4
 """The last `DRAWING_VERSION` that batch records didn't state."""
 _RELEASED_DIGESTS = {
@@ -119,6 +121,9 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
     settings.setdefault("quality", "best" if quality == "draft" else quality)
     # Before `--audio`, it was always copied, which is no reason to render a finished output again.
     settings.setdefault("audio", current.settings.get("audio", "auto"))
+    may_follow_clouds = previous.drawing < _DEFAULT_DRIFT_SINCE and settings.get("sky_drift", 1) == 1
+    if may_follow_clouds and current.settings.get("sky_drift", 1) is None:
+        settings["sky_drift"] = None
     if previous.drawing < _DEFAULTS_FILTERED_SINCE:
         unused = _unused_settings(previous, current)
         settings |= {name: value for name, value in current.settings.items() if name in unused}

@@ -10,6 +10,7 @@ import pytest
 from scenivid.batch.jobs import Job, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
+from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import Journal, open_journal, work_folder
 from scenivid.engine.segments.upgrade import upgrade_fingerprint, upgrade_states
@@ -161,6 +162,50 @@ def test_a_batch_keeps_what_an_earlier_release_finished_and_says_so(tmp_path, op
     (result,) = run_jobs([replace(job, settings=replace(job.settings, **options))])
     assert result.status == status
     assert ("an earlier release" in result.message) == (status == "skipped")
+
+
+@pytest.mark.parametrize(
+    ("drawing", "recorded", "asked", "status"),
+    [
+        (DRAWING_VERSION, {}, {}, "skipped"),
+        (DRAWING_VERSION, {}, {"sky_drift": 1}, "failed"),
+        (DRAWING_VERSION, {"sky_drift": 1}, {}, "failed"),
+        (DRAWING_VERSION, {"sky_drift": 1}, {"sky_drift": 1}, "skipped"),
+        (11, {"sky_drift": 1}, {}, "skipped"),  # that release recorded both as 1
+        (11, {"sky_drift": 1}, {"sky_drift": 1}, "skipped"),
+        (11, {"sky_drift": 2}, {}, "failed"),
+    ],
+)
+def test_a_batch_tells_a_drift_of_1_from_the_default(tmp_path, drawing, recorded, asked, status):
+    job = Job(tmp_path / "in.mp4", tmp_path / "out.mp4", StylizeSettings("none", sky="day", **asked))
+    for path in job.source, job.output:
+        path.write_bytes(b"video")
+    done = Fingerprint.of(job.source, StylizeSettings("none", sky="day", **recorded), None)
+    record = JobRecord(replace(done, drawing=drawing), size=5)
+    write_record(record_path(tmp_path / RECORDS_FOLDER, job.output), record)
+    (result,) = run_jobs([job])
+    assert result.status == status
+    assert ("sky_drift was" in result.message) == (status == "failed")
+
+
+@pytest.mark.parametrize("through_file", [False, True])
+def test_a_drift_of_1_doesnt_continue_a_run_with_the_default(tmp_path, through_file):
+    (file := tmp_path / "mine.toml").write_text('base = "cel"\nsky = "day"\nsky-drift = 1')
+    begun = StylizeSettings("cel", sky="day", resume=True)
+    _stop(tmp_path, begun)
+    given = {"style": str(file)} if through_file else {"style": "cel", "sky": "day", "sky_drift": 1}
+    with pytest.raises(ConfigError, match="sky_drift was None, is now 1"):
+        _continues(tmp_path, StylizeSettings(resume=True, **given))
+    assert _continues(tmp_path, begun)
+
+
+@pytest.mark.parametrize("name", STYLE_OPTIONS)
+def test_a_given_default_has_the_fingerprint_of_the_default_only_if_its_effects_are_the_same(tmp_path, name):
+    (source := tmp_path / "in.mp4").write_bytes(b"video")
+    unset = StylizeSettings("anime")
+    given = StylizeSettings("anime", **{name: getattr(unset, name)})
+    changes = Fingerprint.of(source, unset, None).differences(Fingerprint.of(source, given, None))
+    assert bool(changes) == (replace(unset.effects, grade=None) != replace(given.effects, grade=None))
 
 
 @pytest.mark.parametrize("quality", ["best", "standard", "draft"])
