@@ -13,8 +13,8 @@ from scenivid.ui.choices import Choices
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
 
-FindFaces = Callable[[Fraction, Choices], list[dict[str, Any]]]
-"""`describe_faces` for one source, given a time and the options."""
+FindFaces = Callable[[Fraction], list[dict[str, Any]]]
+"""`describe_faces` for one source and its options, given a time."""
 _SAME_FACE = 0.5
 """Radii by which two searches of a frame may disagree about a face. A neighbour is further away."""
 
@@ -34,7 +34,7 @@ def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> li
     from scenivid.engine.face_paths import FacePlace
 
     places = [FacePlace.around(head) for _, head in survey.portraits]
-    points = [FacePoint.rounded(*head.centre, time_s) for time_s, head in survey.portraits]
+    points = [FacePoint.rounded(head.centre[0], head.centre[1], time_s) for time_s, head in survey.portraits]
     # A search takes a while, and the portraits' own points need none.
     needs_search = not set(choices.face_points) <= set(map(str, points))
     people: list[dict[str, Any]] = []
@@ -43,12 +43,12 @@ def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> li
             "chosen_by": [text for text in choices.face_points if text == str(point)],
             "kept_by": [text for text in choices.keep_face or () if text == str(point)],
         }
-        faces = find_faces(point.time_s, choices) if needs_search else []
+        faces = find_faces(point.time_s) if needs_search else []
         same = (face for face in faces if place.distance(FacePoint.parse(face["point"])) < _SAME_FACE)
         people.append(next(same, own) | asdict(place) | {"point": str(point), "at": float(point.time_s)})
     for text in list_points(None, choices.character):
         if not any(text in person["chosen_by"] for person in people):
             time_s = FacePoint.parse(text).time_s
-            faces = find_faces(time_s, choices)
+            faces = find_faces(time_s)
             people += [face | {"at": float(time_s)} for face in faces if text in face["chosen_by"]][:1]
     return people

@@ -66,8 +66,8 @@ LEAD_IN_WAIT_S = 30.0
 """Seconds for which a request waits at most for the analysis of the frame's shot."""
 _LEAD_IN_SLICE_S = 1.0
 """Seconds of that analysis after which other previews get their turn."""
-_CAST_SLICE_S = 0.5
-"""The same for the work on the cast, for which no preview waits."""
+_FACES_SLICE_S = 0.5
+"""The same for listing faces and the cast, which matters less than any preview."""
 _K = TypeVar("_K", bound=Hashable)
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)
@@ -207,41 +207,35 @@ class StillRenderer:
             return stylize_frame(clip, settings, self._models, None, aspect, reader, shot, source.still)
 
     def faces(self, source: SourceFile, at: float, choices: Choices) -> list[dict[str, Any]]:
-        """As `describe_faces`, for the frame at `at` seconds."""
-        self._download_models(StylizeSettings(faces="anime"))
+        """As `describe_faces`, for the frame at `at` seconds. It gives way to previews."""
+        settings = StylizeSettings(
+            DEFAULT_STYLE,
+            tone_map=choices.tone_map or "auto",
+            face_recognition=choices.face_recognition or "on",
+            keep_face=choices.keep_face,
+            character=choices.character,
+        )
+        self._download_models(settings)
         with self._lock.hold(), _without_folders({"source": source.path}):
             time_s = _time_of(self._frame(source, at, LONG_SIDE, choices.tone_map), source)
-            settings = StylizeSettings(
-                DEFAULT_STYLE,
-                tone_map=choices.tone_map or "auto",
-                face_recognition=choices.face_recognition or "on",
-            )
-            survey = self._lead_in.survey(source, settings) if list_points(None, choices.character) else None
-            return describe_faces(source.path, time_s, choices, self._models, survey or Survey())
+        survey = None if list_points(None, choices.character) else Survey()
+        while survey is None:
+            survey = self._advance_survey(source, settings)
+        return self._find_faces(source, choices, settings, survey, time_s)
 
     def cast(self, source: SourceFile, choices: Choices, files: Files) -> list[dict[str, Any]] | None:
-        """As `describe_cast`, or the faces of an image. It works in short steps, which give way to previews.
+        """As `describe_cast`, or the faces of an image. It gives way to previews.
 
         Returns:
             None while the survey is unfinished; the next call continues it.
         """
         settings = engine_settings(source.path, replace(choices, faces="anime"), self._device, files)
         self._download_models(settings)
-        with self._lock.hold(low_priority=True), _without_folders({"source": source.path, **files}):
-            survey = self._lead_in.survey(source, settings, time.monotonic() + _CAST_SLICE_S)
-        if survey is None:
+        if (survey := self._advance_survey(source, settings)) is None:
             return None
-
-        def find_faces(time_s: Fraction, choices: Choices) -> list[dict[str, Any]]:
-            while True:
-                with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
-                    if self._is_closed:
-                        return []
-                    if self._reach_faces(source, time_s, settings, time.monotonic() + _CAST_SLICE_S):
-                        return describe_faces(source.path, time_s, choices, self._models, survey)
-
+        find_faces = partial(self._find_faces, source, choices, settings, survey)
         if source.still:
-            return [face | {"at": 0.0} for face in find_faces(Fraction(0), choices)]
+            return [face | {"at": 0.0} for face in find_faces(Fraction(0))]
         return describe_cast(survey, choices, find_faces)
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
@@ -336,6 +330,28 @@ class StillRenderer:
             return self._lead_in.follow(source, time_s, settings, deadline if seconds else None)
         except InputError:  # an earlier frame is damaged, so no run gets this far
             return ShotState(), 1.0
+
+    def _advance_survey(self, source: SourceFile, settings: StylizeSettings) -> Survey | None:
+        """Survey the source for one slice of time; return None if that doesn't finish it."""
+        with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
+            if self._is_closed:
+                return Survey()
+            return self._lead_in.survey(source, settings, time.monotonic() + _FACES_SLICE_S)
+
+    def _find_faces(
+        self,
+        source: SourceFile,
+        choices: Choices,
+        settings: StylizeSettings,
+        survey: Survey,
+        time_s: Fraction,
+    ) -> list[dict[str, Any]]:
+        """As `describe_faces`, but the chosen faces are first tracked to the frame in slices of time."""
+        while not self._is_closed:
+            with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
+                if self._reach_faces(source, time_s, settings, time.monotonic() + _FACES_SLICE_S):
+                    return describe_faces(source.path, time_s, choices, self._models, survey)
+        return []
 
     def _frame(self, source: SourceFile, at: float, long_side: int, tone_map: str | None) -> Clip:
         read = partial(read_frame, source, at, long_side, tone_map)
