@@ -45,7 +45,8 @@ _EXPRESSIONS = [
 _NUMBER = re.compile(r"\d+")
 _LAST_NUMBER = re.compile(r"(.*?)(\d+)\D*", re.DOTALL)
 _LAST_SECOND = 59
-_DAY_S = 86400
+_HOUR_S = 3600
+_DAY_S = 24 * _HOUR_S
 
 
 @dataclass(frozen=True)
@@ -59,7 +60,7 @@ class DatedName:
     has_clock: bool
     has_seconds: bool
     is_ambiguous: bool = False
-    """Whether another spelling fits the folder as well, and gives another order."""
+    """Whether another spelling, or a 12-hour clock, fits the folder as well, and gives another order."""
 
 
 def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
@@ -85,7 +86,9 @@ def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
     if 2 * best[0] <= len(stems):
         return {}
     dates, *others = sorted((dates for dates in readings if fit(dates) == best), key=length_s)
-    if any(in_order(other) != in_order(dates) for other in others):
+    hours = {one.seconds % _DAY_S // _HOUR_S for one in dates.values()}
+    may_have_12_hours = (min(hours), max(hours)) == (1, 12)
+    if may_have_12_hours or any(in_order(other) != in_order(dates) for other in others):
         return {stem: replace(one, is_ambiguous=True) for stem, one in dates.items()}
     return dates
 

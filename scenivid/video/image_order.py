@@ -141,7 +141,8 @@ def is_time_lapse(names: Sequence[str]) -> bool:
         return False
     intervals = np.diff([image.seconds for image in images])
     usual = np.median(intervals)
-    if len(names) < _MIN_SLOW_FRAMES and usual > _MAX_CLOSE_S:
+    has_clock = any(image.date and image.date.has_clock for image in images)
+    if has_clock and len(names) < _MIN_SLOW_FRAMES and usual > _MAX_CLOSE_S:
         return False
     return bool(np.mean(np.abs(intervals - usual) <= _MAX_JITTER * usual + 1) >= _MIN_REGULAR)
 

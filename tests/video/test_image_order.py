@@ -203,6 +203,14 @@ def test_a_time_lapse_whose_clock_is_set_back_is_one_video_in_a_batch(tmp_path):
     assert batch_kinds(tmp_path, OVERRULED["set back"]) == ["sequence"]
 
 
+def test_a_clock_that_may_have_12_hours_gets_a_note():
+    assert BY_TIME in read(named("2026-05-01_{:02}-00-00", [11, 12, 1, 2]))[1]
+
+
+def test_a_few_images_of_consecutive_days_are_one_video_in_a_batch(tmp_path):
+    assert batch_kinds(tmp_path, named("2026-{}", ["04-29", "04-30", "05-01"])) == ["sequence"]
+
+
 PREFIXES = ["", "IMG_", "tl-", "cam2_", "Shot 7 "]
 DATES = ["%Y%m%d", "%Y-%m-%d", "%Y_%m_%d", "%d.%m.%Y", "%m-%d-%Y", "%d-%b-%Y"]
 CLOCKS = ["_%H%M%S", " %H-%M-%S", "T%H.%M.%S", " %I.%M.%S %p", "_%H%M%S.%f"]
