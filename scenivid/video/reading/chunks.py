@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import av
+from av.codec.context import CodecContext
 from av.packet import Packet
 from av.stream import Stream
 
@@ -49,18 +50,21 @@ def read_chunks(info: VideoInfo, timeline: Timeline, window: range) -> Generator
     first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
     with open_container(info.path) as container:
         stream = container.streams[info.stream_index]
-        for packets in _group_packets(packets_of(container, stream), first, last):
+        assert stream.codec_context is not None
+        for packets in _group_packets(packets_of(container, stream), stream.codec_context, first, last):
             yield _remux(packets, stream, muxer)
 
 
-def _group_packets(packets: Iterator[Packet[Any]], first: int, last: int) -> Iterator[list[Packet[Any]]]:
+def _group_packets(
+    packets: Iterator[Packet[Any]], codec: CodecContext, first: int, last: int
+) -> Iterator[list[Packet[Any]]]:
     """Yield the packets of each chunk, for the GOPs that overlap the timestamps `first` to `last`."""
     group: list[Packet[Any]] = []
     size = 0
     for packet in packets:
         if not packet.size or packet.pts is None:
             continue
-        packet.is_keyframe = is_seek_point(packet.stream.codec_context, packet)  # decord seeks by this flag
+        packet.is_keyframe = is_seek_point(codec, packet)  # decord seeks by this flag
         if packet.is_keyframe and packet.pts > last:
             break
         if packet.is_keyframe and (packet.pts <= first or size >= CHUNK_BYTES):
