@@ -56,7 +56,7 @@ def _rename(
     if name in table:
         raise ConfigError(f"recipe: {former} is the former name of {name}: remove one of them")
     table[name] = convert(table.pop(former))
-    _log.info("recipe: %s is called %s now: %s", former, name, table[name])
+    _log.info("recipe: %s is called %s now; its value is %s", former, name, table[name])
 
 
 def _precision(bf16: bool) -> str:

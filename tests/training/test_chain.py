@@ -95,7 +95,7 @@ def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(toy: Re
     assert outputs == {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     text = report.read_text(encoding="utf-8")
     assert "stylegan did 2 of 2,000 steps" in text and "The result" not in text
-    assert "cut short: stylegan (2 of 2,000 steps)" in summarize(toy, out)
+    assert "the time limit stopped these stages early: stylegan (2 of 2,000 steps)" in summarize(toy, out)
     with pytest.raises(ConfigError, match="another preset or name"):
         run(replace(toy, name="other"), out)
     (toy.anime / "0.png").unlink()
@@ -349,7 +349,7 @@ def test_a_translator_that_draws_grey_or_noise_is_reported():
     for result, is_lost in (0.1 * photos + 0.45, True), (noise, True), (0.6 * photos + 0.4, False):
         contrasts = {"translator": measure_contrast(photos, result), "lite": 1.0}
         message = describe_lost_image([{"name": name, "contrast": one} for name, one in contrasts.items()])
-        assert ("translator has lost the image" in (message or "")) == is_lost
+        assert ("the stage translator failed" in (message or "")) == is_lost
 
 
 @pytest.mark.parametrize(("name", "left"), [("quick", "1:30 left"), ("paper", "16:39 left")])
@@ -382,7 +382,7 @@ def test_the_summary_says_how_close_the_style_came_and_what_to_run(kd, verdict, 
     (tmp_path / "figures.json").write_text(json.dumps({"sets": sets, "stages": stages}))
     text = "\n".join(summarize(Recipe(anime=Path("my art")), tmp_path))
     assert "colours: 60 % closer" in text and f"overall look: {verdict}" in text
-    assert "cut short: lite (50 of 200 steps)" in text
+    assert "the time limit stopped these stages early: lite (50 of 200 steps)" in text
     assert "--set minutes=none" in text and not load_recipe(Recipe, preset("quick"), ["minutes=none"]).minutes
     assert ("scenivid styles learn 'my art'" in text) == ("%" not in verdict)
 

@@ -25,6 +25,16 @@ DISTILLATION = "lite"
 """The last stage, under the name that folders and recipes store. It no longer trains a lite network."""
 STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", DISTILLATION)
 """Each stage is run by the `program` of its recipe. For the distillation, that is `train style`."""
+PURPOSES = {
+    "stylegan": "training a generator of photos",
+    "finetune": "adapting the generator to the paintings",
+    "pairs": "generating training pairs",
+    "redraw": "making training pairs from the photos",
+    "translator": "training the photo-to-anime model",
+    "plain": "training that model without StylePatchNCE, for comparison",
+    DISTILLATION: "making the final, fast style",
+}
+"""What each stage does, for its line in the log."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +54,7 @@ class TimeShares:
 
     def __post_init__(self) -> None:
         if min(vars(self).values()) <= 0:
-            raise ConfigError("shares: each must be above 0")
+            raise ConfigError("every value in [shares] must be above 0")
 
 
 @dataclass(frozen=True)
@@ -94,7 +104,7 @@ class Recipe:
         if self.crops < 8 or (self.side is not None and self.side < 32):
             raise ConfigError("crops must be at least 8, and side at least 32 px")
         if self.minutes is not None and self.minutes <= 0:
-            raise ConfigError("minutes must be above 0; none = until every stage has done its steps")
+            raise ConfigError("minutes must be above 0, or none for no time limit")
         if self.lite.strengths or self.lite.network.line:
             raise ConfigError(
                 "lite: a network distilled from a translator has one strength and no lines (network.line = "

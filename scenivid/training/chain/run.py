@@ -25,7 +25,15 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
-from scenivid.training.chain.recipe import DISTILLATION, Recipe, preset, stage_recipes, steps_of, table_of
+from scenivid.training.chain.recipe import (
+    DISTILLATION,
+    PURPOSES,
+    Recipe,
+    preset,
+    stage_recipes,
+    steps_of,
+    table_of,
+)
 from scenivid.training.chain.summary import summarize
 from scenivid.training.data.images import scan
 from scenivid.training.programs import program_of
@@ -172,11 +180,11 @@ def run(
     steps = {stage: steps_of(stage_recipe) for stage, stage_recipe in recipes.items()}
     for number, (stage, stage_recipe) in enumerate(recipes.items()):
         if state.finished(stage):
-            _log.info("stage %d of %d: %s is done", number + 1, len(recipes), stage)
+            _log.info("stage %d of %d: %s is already finished", number + 1, len(recipes), stage)
             continue
         left = None if minutes is None else state.minutes_left(stage, shares, minutes)
         limit = f", at most {left:.1f} minutes" if left is not None else ""
-        _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
+        _log.info("stage %d of %d: %s (%s)%s", number + 1, len(recipes), stage, PURPOSES[stage], limit)
         steps |= {name: last_step(out / name) for name in recipes if state.finished(name)}
         state.begin()
         try:

@@ -24,8 +24,8 @@ Metrics = Sequence[Mapping[str, Any]]
 _MIN_CONTRAST = 0.4
 """A pale watercolour keeps more."""
 _ADVICE = {
-    "translator": "more steps, or with translator.generator=lite, which starts from the photograph",
-    DISTILLATION: "more steps in style.run.steps",
+    "translator": "raise translator.run.steps or pass --set translator.generator=lite",
+    DISTILLATION: "raise style.run.steps",
 }
 _STANDARD_ERRORS = 2
 """A smaller change of the kernel distance may come from the choice of crops."""
@@ -66,7 +66,7 @@ class Distance:
             verdict = "further from"
         else:
             verdict = "not measurably closer to"
-        figures = f"{self.metric} {self.after:.3f}, against {self.before:.3f}"
+        figures = f"{self.metric} {self.after:.3f} compared with {self.before:.3f}; lower is better"
         return f"{self.subject}: {verdict} the examples than the {self.baseline} ({figures})"
 
 
@@ -99,8 +99,8 @@ def describe_lost_image(metrics: Metrics) -> str | None:
     for stage, advice in _ADVICE.items():
         if contrasts[stage] < _MIN_CONTRAST:
             return (
-                f"the stage {stage} has lost the image, and keeps {100 * max(contrasts[stage], 0):.0f} %"
-                f" of the photographs' contrast: train again in a new folder, with {advice}"
+                f"the stage {stage} failed: its output keeps only {100 * max(contrasts[stage], 0):.0f} % of"
+                f" the photos' contrast; train again with another --out, and {advice}"
             )
     return None
 
@@ -116,7 +116,7 @@ def summarize(recipe: Recipe, out: Path) -> list[str]:
         lines.append(f"training did not help: the style is no closer than the {distances[0].baseline}")
     if short := [stage for stage in stages if stage.step < stage.steps]:
         counts = ", ".join(f"{stage.name} ({stage.step:,} of {stage.steps:,} steps)" for stage in short)
-        lines.append(f"cut short: {counts}")
+        lines.append(f"the time limit stopped these stages early: {counts}")
         lines.append("to run every step, use another --out, pass --set minutes=none, and omit any --minutes")
     else:
         lines.append("every stage ran all of its steps")
@@ -126,7 +126,7 @@ def summarize(recipe: Recipe, out: Path) -> list[str]:
         learn = ["styles", "learn", str(recipe.anime), "--photos", str(recipe.photos), "--name", "mine"]
         if not short:
             lines.append("to train for longer, use a larger --preset and another --out")
-        lines.append(f"or fit the palette and outlines directly, which is quicker: {format_command(learn)}")
+        lines.append(f"to learn only the palette and outlines, which is quicker: {format_command(learn)}")
     stylize = ["stylize", "in.mp4", "trained.mp4", "--style", str(style)]
     if describe_lost_image(figures["sets"]):
         return [*lines, "the style is unusable: the warning above says why"]

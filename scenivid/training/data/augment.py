@@ -28,7 +28,7 @@ class Augment:
 
     def __post_init__(self) -> None:
         if self.size < 8 or not 1 <= self.zoom_min <= self.zoom_max:
-            raise ConfigError("augment: size must be at least 8 and 1 ≤ zoom_min ≤ zoom_max")
+            raise ConfigError("augment: size must be at least 8, and zoom_min between 1 and zoom_max")
 
 
 @dataclass(frozen=True)

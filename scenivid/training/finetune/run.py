@@ -101,7 +101,7 @@ class Constraints:
         if self.source_text is not None and self.encoder != "clip":
             raise ConfigError(f"constraints: {self.encoder} has no text encoder; use the encoder clip")
         if self.patches < 2 or self.direction_images < 1:
-            raise ConfigError("constraints: patches must be at least 2, direction_images 1")
+            raise ConfigError("constraints: patches must be at least 2, and direction_images at least 1")
 
     @property
     def active(self) -> bool:

@@ -229,7 +229,7 @@ def train_style(
     until = time.monotonic() + total - reserve_s - run.spent()
     if until <= time.monotonic() and settings.minutes <= run.minutes and style.is_file():
         _log.warning(
-            "nothing more was learnt: of %g minutes, %.1f were already used; raise --minutes to continue",
+            "no training was done: of %g minutes, %.1f were already used; raise --minutes to continue",
             settings.minutes, run.spent() / 60,
         )  # fmt: skip
         return style

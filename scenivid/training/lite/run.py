@@ -52,7 +52,7 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     photos = open_if_present("photos", partial(scan, recipe.photos, 64), recipe.photos)
     if photos is not None:
         views = sum(recipe.pairs.views_of(entry.name) for entry in photos)
-        _log.info("%d photographs, %d views to paint", len(photos), views)
+        _log.info("%d photographs, from which %d training pairs will be generated", len(photos), views)
     if recipe.teacher is not None:
         files = [recipe.teacher] if recipe.teacher.suffix else []
         open_if_present("teacher", partial(StyleTeacher, recipe.teacher), *files, pending=pending)

@@ -38,7 +38,9 @@ class ContrastSettings:
 
     def __post_init__(self) -> None:
         if self.places < 2 or self.width < 1 or min(self.temperature, self.gamma_start, self.gamma_end) <= 0:
-            raise ConfigError("contrast: places must be at least 2, width 1, temperature and gammas above 0")
+            raise ConfigError(
+                "contrast: places must be at least 2, width at least 1, and temperature and gammas above 0"
+            )
 
 
 class ProjectionHeads(nn.Module):

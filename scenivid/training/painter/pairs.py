@@ -123,7 +123,7 @@ class PairStore:
         chunk = torch.cat([sources, to_pixels(painting).cpu()], 1)
         with atomic_write(path) as part, part.open("wb") as file:
             np.save(file, chunk[..., BORDER:-BORDER, BORDER:-BORDER].contiguous().numpy())
-        _log.info("painted %d of %d views", CHUNK * number + len(jobs), len(self.jobs))
+        _log.info("generated %d of %d training pairs", CHUNK * number + len(jobs), len(self.jobs))
 
     def pairs(self) -> list[Tensor]:
         """The pairs up to the first missing chunk, uint8 [7, S, S] each: source RGB, flat RGB and lines."""

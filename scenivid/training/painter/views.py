@@ -51,7 +51,10 @@ class PairSettings:
 
     def __post_init__(self) -> None:
         if self.size < 64 or self.views < 1 or len(self.short_side) != 2 or len(self.saturation) != 2:
-            raise ConfigError("pairs: size must be at least 64, views 1; short_side and saturation take two")
+            raise ConfigError(
+                "pairs: size must be at least 64, and views at least 1; short_side and saturation take two "
+                "numbers"
+            )
 
     def views_of(self, name: str) -> int:
         """How many views a photograph of this name gets."""

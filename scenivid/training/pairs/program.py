@@ -45,7 +45,8 @@ class _ProcessCount:
     def load_state_dict(self, state: Mapping[str, int]) -> None:
         if state["count"] != self.size:
             raise ValueError(
-                f"started with {state['count']} processes, now {self.size}: resume with the same number"
+                f"this run now has {self.size} processes, but was started with {state['count']}: resume with "
+                "the same number"
             )
 
 
@@ -126,7 +127,7 @@ class PairsProgram:
             write_file(self.out / _MANIFEST, "".join(line + "\n" for line in lines))
         records = read_manifest(self.out)
         kept = [record for record in records if record["kept"]]
-        _log.info("%d of %d pairs kept", len(kept), len(records))
+        _log.info("%d of %d candidate pairs were kept for training", len(kept), len(records))
         dropped = [record for record in records if not record["kept"]]
         for name, chosen in (("kept", kept), ("dropped", dropped)):
             up_to_date = (self.out / f"{name}.jpg").exists() and isinstance(self.source, CachedPairs)
@@ -135,7 +136,7 @@ class PairsProgram:
         if records and not kept:
             raise DataError(
                 f"none of the {len(records)} pairs passed the selection; see {self.out / 'dropped.jpg'} and "
-                "loosen selection.min_classes or selection.best_share"
+                "lower selection.min_classes or raise selection.best_share, with another --out"
             )
 
     def _row(self, number: int) -> dict[str, Any]:

@@ -89,10 +89,13 @@ def run(
     restricted = non_commercial((weights for weights, _ in weights_of(recipe)), (*input_paths(recipe), style))
     restricted += non_commercial_models(models)
     if restricted:
-        _log.warning("no commercial use of these pairs: made with %s", ", ".join(restricted))
+        _log.warning(
+            "these pairs are for non-commercial use only, because they are made with %s",
+            ", ".join(restricted),
+        )
     provenance = {"models": models, PAIRS_KEY: restricted}
     candidates = min(recipe.candidates, len(source)) if isinstance(source, FolderPairs) else recipe.candidates
-    _log.info("%d candidates from %s, segmenter %s", candidates, recipe.pairs, recipe.segmenter)
+    _log_candidates(recipe, candidates)
     out.mkdir(parents=True, exist_ok=True)
     calibration = None
     if segmenter is not None:
@@ -141,7 +144,7 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
             provider.pairs(0, 1)
     with report_missing_packages():
         report_missing_weights(weights_of(recipe))
-    _log.info("%d candidates of %s, segmenter %s", recipe.candidates, recipe.pairs, recipe.segmenter)
+    _log_candidates(recipe, recipe.candidates)
 
 
 def open_calibration(
@@ -155,10 +158,15 @@ def open_calibration(
     real, anime = (torch.cat([part[side] for part in parts]) for side in (0, 1))
     calibration = calibrate(segmenter, real, anime, recipe.selection, chunk)
     _log.info(
-        "selecting pairs whose two images show the same objects: the segmenter's agreement is %.3f for true "
-        "pairs and %.3f for shuffled ones (separation %.3f); a threshold of %.3f keeps %.0f %% and %.0f %%",
-        calibration.matched_mean, calibration.mismatched_mean, calibration.separation,
-        calibration.threshold, 100 * calibration.matched_kept, 100 * calibration.mismatched_kept,
+        "checking that both images of each pair show the same scene: in a sample, %.0f %% of the pairs pass, "
+        "compared with %.0f %% of unrelated images; details are in %s",
+        100 * calibration.matched_kept, 100 * calibration.mismatched_kept, path,
     )  # fmt: skip
     path.write_text(json.dumps(asdict(calibration), indent=2) + "\n", encoding="utf-8")
     return calibration
+
+
+def _log_candidates(recipe: Recipe, count: int) -> None:
+    _log.info(
+        "%d candidate training pairs (source: %s, segmenter: %s)", count, recipe.pairs, recipe.segmenter
+    )

@@ -34,9 +34,9 @@ class SelectionSettings:
 
     def __post_init__(self) -> None:
         if not 0 <= self.false_accept < 1 or not 0 < self.best_share <= 1:
-            raise ConfigError("selection: 0 ≤ false_accept < 1 and 0 < best_share ≤ 1 expected")
+            raise ConfigError("selection: false_accept must be in [0, 1), and best_share in (0, 1]")
         if self.min_classes < 1 or self.calibration_pairs < 8:
-            raise ConfigError("selection: min_classes ≥ 1 and calibration_pairs ≥ 8 expected")
+            raise ConfigError("selection: min_classes must be at least 1, and calibration_pairs at least 8")
 
 
 @dataclass(frozen=True)

@@ -43,8 +43,8 @@ class DatasetCounts:
         lines = [
             f"{count_noun(self.films, 'video')} ({count_noun(self.frames, 'frame')}) and "
             f"{count_noun(self.photographs, 'photograph')}: "
-            f"{self.kept + sum(self.dropped.values())} shots and photographs, {self.kept} kept, "
-            f"{count_noun(self.pictures, 'image')}"
+            f"kept {self.kept} of {self.kept + sum(self.dropped.values())} shots and photographs, "
+            f"and wrote {count_noun(self.pictures, 'image')}"
         ]
         width = max((len(reason) for reason in self.dropped), default=0)
         lines += [

@@ -311,14 +311,15 @@ def _plan(recipe: Recipe, out: Path, store: DatasetStore) -> list[_SourceTask]:
         tasks = _listed_tasks(sources, read_frame_list(recipe.frames))
     videos = [task.length for task in tasks if task.source.is_video]
     _log.info(
-        "%d videos (about %d frames) and %d photographs; %s, %s",
+        "input: %d videos (about %d frames) and %d photographs; output: %s, as %s",
         len(videos), sum(videos), len(tasks) - len(videos),
-        f"{recipe.crops} squares of {recipe.size} px each" if recipe.crops else f"whole, {recipe.size} px",
-        f"shards of {recipe.shard}" if recipe.shard else f".{recipe.format} files",
+        f"up to {recipe.crops} square crops of {recipe.size} px per frame" if recipe.crops
+        else f"uncropped images of {recipe.size} px",
+        f"shards of {recipe.shard} images" if recipe.shard else f".{recipe.format} files",
     )  # fmt: skip
     done = sum(task.source.key in store.finished_sources for task in tasks)
     if done:
-        _log.info("%d of them were finished before", done)
+        _log.info("%d of these inputs were already processed, and are skipped", done)
     return tasks
 
 
@@ -327,7 +328,7 @@ def _listed_tasks(sources: Sequence[DatasetSource], listed: dict[str, tuple[int,
     videos = {Path(source.entry.name).stem: source for source in sources if source.is_video}
     missing = sorted(listed.keys() - videos.keys())
     if missing:
-        _log.warning("not among the inputs: %s", ", ".join(missing))
+        _log.warning("the list of frames names videos that are not among the inputs: %s", ", ".join(missing))
     present = [name for name in listed if name in videos]
     if not present:
         raise DataError(f"none of the listed videos is among the inputs (such as {missing[0]}.mp4)")

@@ -95,7 +95,10 @@ def resume(program: Program, recipe: Any, out: Path, world: World) -> int:
 def _load_components(components: Mapping[str, Stateful], states: Mapping[str, Any], path: Path) -> None:
     """Load each component's state. The loss scaler is optional, since only some devices need one."""
     if (components.keys() ^ states.keys()) - {SCALER}:
-        raise CheckpointError(f"{path} holds {sorted(states)}, this program has {sorted(components)}")
+        raise CheckpointError(
+            f"{path} holds {sorted(states)}, but this program needs {sorted(components)}; "
+            "choose another --out"
+        )
     for name, component in components.items():
         try:
             if isinstance(component, torch.optim.Optimizer):
@@ -105,7 +108,9 @@ def _load_components(components: Mapping[str, Stateful], states: Mapping[str, An
         except (RuntimeError, ValueError, KeyError) as exc:
             if is_out_of_memory(exc):
                 raise
-            raise CheckpointError(f"{path}: {name} doesn't fit ({exc})") from exc
+            raise CheckpointError(
+                f"{path}: the saved {name} doesn't fit this recipe ({exc}); choose another --out"
+            ) from exc
 
 
 _CONFIRM_INTERVALS = 2

@@ -134,7 +134,9 @@ def open_accelerator(device: str) -> Any:
             kwargs_handlers=[DistributedDataParallelKwargs(broadcast_buffers=False)],
         )
     except ValueError as exc:  # accelerate keeps one state per process
-        raise ConfigError(f"this process can't train with these settings any more: {exc}") from exc
+        raise ConfigError(
+            f"this process can't change its training device or settings; start a new process ({exc})"
+        ) from exc
     if accelerator.num_processes > 1:
         _delay_exit()
     return accelerator

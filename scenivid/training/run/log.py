@@ -109,6 +109,9 @@ def _open_tensorboard(folder: Path, step: int) -> Any:
     try:
         from torch.utils.tensorboard import SummaryWriter
     except ImportError:
-        _log.info("tensorboard is not installed: log.jsonl only (%s)", install_command("train"))
+        _log.info(
+            "TensorBoard is not installed, so losses are written only to log.jsonl; to add it: %s",
+            install_command("train"),
+        )
         return None
     return SummaryWriter(str(folder), purge_step=step + 1)

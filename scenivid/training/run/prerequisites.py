@@ -52,7 +52,9 @@ def fetch_weights(required: Iterable[RequiredWeights]) -> None:
     weights = list(required)
     absent = [str(user_file) for _, user_file in weights if user_file is not None and not user_file.exists()]
     if absent:
-        raise CheckpointError(f"no such weights: {', '.join(absent)}")
+        raise CheckpointError(
+            f"no such weights: {', '.join(absent)}; correct the path in the recipe or in --set"
+        )
     fetch_all(published for published, user_file in weights if user_file is None)
 
 

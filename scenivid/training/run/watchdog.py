@@ -72,7 +72,8 @@ class Watchdog:
             )
             raise DivergedError(
                 f"the run has collapsed before step {step} ({details}): the last good checkpoint is kept and "
-                "no style is written; start again with a lower learning_rate or clip"
+                "no style is written; start again with a lower learning_rate or clip (the limit on the "
+                "gradient's norm)"
             )
         return not bad
 

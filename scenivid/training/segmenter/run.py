@@ -100,7 +100,7 @@ class Recipe:
         heights = {height for height, _ in self.sizes}
         if unserved := [one for one in heights if not any(source.serves(one) for source in self.sources)]:
             raise ConfigError(
-                f"no source serves samples of height {unserved[0]}: add it to a source's heights"
+                f"no source provides samples of height {unserved[0]}: add it to a source's heights"
             )
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a file name without a folder, got {self.name!r}")

@@ -154,9 +154,11 @@ def read_layers(model: Path) -> list[Layer]:
             elif kind == "PReLU":
                 layers.append((read_array(np.float32, int(options["0"])), None))
     except (KeyError, ValueError, struct.error) as exc:
-        raise CheckpointError(f"{model} is damaged ({exc}): delete it, it is fetched again") from exc
+        raise CheckpointError(
+            f"{model} is damaged ({exc}): delete it, and the next run will download it again"
+        ) from exc
     if offset != len(data):
-        raise CheckpointError(f"{model} is damaged: delete it, it is fetched again")
+        raise CheckpointError(f"{model} is damaged: delete it, and the next run will download it again")
     return layers
 
 

@@ -167,7 +167,7 @@ class Recipe:
         if not (0 <= self.skin <= 1 and 0 <= self.flats <= 1):
             raise ConfigError("flats and skin must be between 0 and 1")
         if self.teacher is not None and self.pairs is not None:
-            raise ConfigError("teacher and pairs can't be combined: pairs are the targets already")
+            raise ConfigError("teacher and pairs can't be combined: remove one of them")
         if self.sketch is not None and self.distils:
             raise ConfigError("sketch can't be combined with teacher, pairs or examples: remove one of them")
         if self.drawn and self.pairs is not None:

@@ -78,7 +78,11 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     if recipe.portraits is not None:
         open_if_present("portraits", partial(scan, recipe.portraits), recipe.portraits)
     if recipe.drawn:
-        _log.info("up to %d photographs are drawn by %s", count_steps(recipe), drawn.BASE)
+        _log.info(
+            "the colours will be fitted on up to %d photographs, stylized with `%s`",
+            count_steps(recipe),
+            drawn.BASE,
+        )
         return
     _load_start(recipe)
     params = PyramidParams(widths=recipe.widths)
@@ -177,7 +181,7 @@ def _fit_drawn_style(
     """Fit a drawn style to the teacher's results. It takes seconds, so a stopped run begins again."""
     if recipe.teacher is None or recipe.examples is None:
         raise ConfigError(
-            "drawn needs a teacher and examples; without a teacher, use `scenivid styles learn`"
+            "drawn=true needs both teacher and examples; without a teacher, use `scenivid styles learn`"
         )
     out, steps, began = path.parent, count_steps(recipe), time.monotonic()
     if (out / CHECKPOINT).is_file():

@@ -74,11 +74,13 @@ class GanSettings:
 
     def __post_init__(self) -> None:
         if min(self.batch, self.r1_every, self.path_every, self.path_shrink, self.ada_images) < 1:
-            raise ConfigError("gan: batch, r1_every, path_every, path_shrink, ada_images: at least 1 each")
+            raise ConfigError(
+                "gan: batch, r1_every, path_every, path_shrink and ada_images must be at least 1"
+            )
         if not 0 <= self.mixing <= 1 or not 0 <= self.ema < 1:
             raise ConfigError("gan: mixing must be in 0..1 and ema in [0, 1)")
         if self.features < 0 or self.features_side < 32:
-            raise ConfigError("gan: features must be at least 0 and features_side 32")
+            raise ConfigError("gan: features must be at least 0 and features_side at least 32")
 
 
 class Gan:

@@ -39,7 +39,7 @@ class RealismSettings:
 
     def __post_init__(self) -> None:
         if self.every < 0 or self.images < 2 or self.side < 32:
-            raise ConfigError("realism: every ≥ 0, images ≥ 2 and side ≥ 32 expected")
+            raise ConfigError("realism: every must be at least 0, images at least 2, and side at least 32")
 
 
 @torch.no_grad()

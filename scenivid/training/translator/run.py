@@ -15,6 +15,7 @@ from statistics import fmean
 
 import torch
 
+from scenivid.errors import count_noun
 from scenivid.machine.devices import resolve_device
 from scenivid.similarity.perceptual import untrained_distance
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
@@ -152,8 +153,9 @@ def warn_if_at_chance(log: Sequence[Mapping[str, float]]) -> None:
         previous = line["step"]
     if losses and (loss := fmean(losses, lengths)) >= _CHANCE_LOSS:
         _log.warning(
-            "the discriminator ended no better than chance (loss d %.3f; chance level is 0.25): if the "
-            "samples don't look like the paintings, raise run.steps, or start a new run with a larger batch",
+            "the translator may be undertrained: if the images in its samples folder don't look like the "
+            "paintings, train again with more steps or a larger batch (the discriminator's loss is %.3f, and "
+            "chance level is 0.25)",
             loss,
         )
 
@@ -165,7 +167,7 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
         items = open_if_present(f"{name}s", load, *folders, pending=pending)
         if items is not None:
             items[0]
-            _log.info("%s: %d", name, len(items))
+            _log.info("found %s", count_noun(len(items), name))
     if recipe.start is not None:
         open_if_present("start", partial(load_checkpoint, recipe.start), recipe.start, pending=pending)
     report_missing_weights(weights_of(recipe))

@@ -62,7 +62,7 @@ def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
     assert "look1.png, look2.png" in card.description and learned.sheet.is_file()
     assert card.figures["colour_distance_learnt"] < 0.7 * card.figures["colour_distance_start"]
     learn_style(examples, settings)
-    assert "nothing more was learnt" in caplog.text and step_of(settings) == 1
+    assert "no training was done" in caplog.text and step_of(settings) == 1
     with pytest.raises(ConfigError, match="other images or options"):
         learn_style(examples[:1], settings)
     (models_dir() / "mine.safetensors").unlink()

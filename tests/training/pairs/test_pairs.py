@@ -113,7 +113,7 @@ def test_pairs_of_networks_without_commercial_use_say_so_and_so_does_their_style
     sets = [networks[1], f"stylegan.source={published.as_posix()}", "segmenter=none", "candidates=4"]
     out = run(toy_recipe(*sets), tmp_path / "out")
     assert [row["non_commercial"] for row in read_manifest(out)] == [["stylegan2-lhq"]] * 4
-    assert "no commercial use of these pairs" in caplog.text
+    assert "these pairs are for non-commercial use only" in caplog.text
     reported = model_card(
         load_recipe(Style, None, [f"pairs={out.as_posix()}", "commercial_use=true", "licence=mine"]), 1
     )

@@ -91,7 +91,7 @@ def test_a_dry_run_names_a_missing_package_and_continues(
     recipe = load_recipe(pairs.Recipe, None, ["stylegan.source=nowhere.pt", *sets])
     pairs.run(recipe, tmp_path / "out", dry_run=True)
     assert 'pip install "scenivid[pairs]"' in caplog.text
-    assert f"candidates of {recipe.pairs}" in caplog.text
+    assert f"candidate training pairs (source: {recipe.pairs}," in caplog.text
 
 
 def test_a_dry_run_names_what_is_missing_once(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

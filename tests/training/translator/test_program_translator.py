@@ -130,12 +130,16 @@ def test_a_dry_run_logs_and_writes_nothing(
     with caplog.at_level("INFO"):
         run(tiny(data), tmp_path / "out", dry_run=True)
     assert not (tmp_path / "out").exists()
-    for part in ("photo: 5", "pair: 5", "d_pair: ", "4 steps of 2 images", "memory: about"):
+    for part in ("found 5 photos", "found 5 pairs", "d_pair: ", "4 steps of 2 images", "memory: about"):
         assert part in caplog.text
     caplog.clear()
     with caplog.at_level("INFO"):
         run(replace(tiny(data), photos=tmp_path / "none"), tmp_path / "out", dry_run=True)
-    assert "missing: photos: " in caplog.text and "pair: 5" in caplog.text and "memory: about" in caplog.text
+    assert (
+        "missing: photos: " in caplog.text
+        and "found 5 pairs" in caplog.text
+        and "memory: about" in caplog.text
+    )
 
 
 def test_its_checkpoint_can_be_imported_as_a_style(
