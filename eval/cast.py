@@ -1,14 +1,15 @@
-"""Measure whether a person stays one character across cuts, in two versions.
+"""Measure whether each person is one character across cuts, and only that person.
 
-    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--sets tuning test] [--publish]
+    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--publish]
 
-edits      Cuts each clip of one person into five shots of five frames, with a zoom on every other one. The
-           skin is the 65th percentile between the eyes and the mouth, as a mean of 8-bit R, G and B.
-dialogues  Crops two people of one clip, and cuts between them. The first gets a hair colour by a point.
-excerpts   Compares the paints of an excerpt with those of the whole clip, in the same frames.
-cost       Times the survey of a 1080p clip that is repeated for ten seconds, and for an hour.
+edits      Renders real edits in both versions, and counts the characters that their main people get. The
+           skin is the 65th percentile between the eyes and the mouth, as a mean of R, G and B.
+strangers  Cuts pairs of people with a similar skin tone together, in colour and in black and white, and counts
+           those who share a character. The groups of tones are model-labelled.
+cues       Prints `appearance.CUES` for the same people.
+cost       Times a ten-second clip in both versions.
 
-DIR receives the edits, their results and a sheet of each, which a later run reuses.
+DIR receives the videos and their logs, which a later run reuses.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ import json
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
+from dataclasses import dataclass
 from fractions import Fraction
+from itertools import combinations
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -30,288 +34,257 @@ import numpy as np
 from benchmark import describe_machine, name_commit
 from benchmarks import results
 from benchmarks.clips import Clips
-from programs import HERE, Program
+from programs import HERE, Program, stylize
 
 import scenivid
-from scenivid.anime.paints.painting import PaintMixer
+from scenivid.effects.layers import face_models
 from scenivid.effects.people.layer import Faces
-from scenivid.engine.face_paths import FacePlace, FaceSearch
+from scenivid.engine.face_paths import FaceSearch
+from scenivid.perception.people_parser import people_parser
 from scenivid.video.reading.settings import ReadSettings
 
-_SETS = {
-    "tuning": """people/d0 people/s20 rooms/vlog-man-vest rooms/beige-door-man-bag
-        selfies/selfie-woman-lamplight selfies/selfie-man-glasses-office
-        clips/boxer-gloves-face clips/confetti-woman-tripod""",
-    "test": """people/d3 people/d9 rooms/kitchen-wood-cabinets-man selfies/dance-bearded-man-rooftop
-        hard-heads/headwrap-woman-talks hard-heads/turban-beard-man hard-heads/shop-older-man-turns
-        clips/tram-window-woman""",
+EDITS = {
+    "reels/food-market": [(1.6, 4.7, 6.8, 9.5, 11.6)],
+    "reels/sunscreen-park": [(1.7, 7.0, 8.8, 10.6, 12.3, 14.1, 15.0)],
+    "reels/two-waitresses": [(0.5, 2.0, 6.7), (2.8, 4.4, 8.3, 12.5)],
+    "reels/mover-two-rooms": [(2.3, 8.3, 14.3, 15.3)],
+    "edited/tos-sniper": [(1.0, 2.0, 3.0, 6.3)],
 }
-_DIALOGUES = """hard-heads/friends-curly-laughing hard-heads/singer-locs-room hard-heads/street-food-trio
-    hard-heads/suits-group-profiles selfies/selfie-two-women-forest vlogs/friends-tablet-library"""
-_SHOTS = 5
-_SHOT_FRAMES = 5
-_RATE_HZ = 15
-_ZOOM = 1.4
-_SHORT_SIDE = 540
-_CLOSE_UP_RADII = 4.5
-"""The height of a dialogue's crop, in radii of the face."""
+"""For each main person of an edit, times in seconds at which theirs is the largest face."""
+_STRANGERS = {
+    "Light": """people/d3 people/s20 vlogs/jump-cuts-woman-bokeh clips/evening-woman-wall
+        clips/headphones-woman-outdoors rooms/kitchen-wood-cabinets-man selfies/dance-bearded-man-rooftop
+        clips/magician-holding-cloth""",
+    "Medium": """people/d0 people/d9 selfies/selfie-man-glasses-office vlogs/jump-cuts-man-shade
+        clips/taichi-older-man rooms/leather-armchair-woman clips/confetti-woman-tripod
+        clips/jogging-woman""",
+    "Dark": """rooms/vlog-man-vest vlogs/friends-tablet-library clips/boxer-gloves-face clips/head-turn-man-bw
+        vlogs/jump-cuts-dancer hard-heads/headwrap-woman-talks clips/tram-window-woman
+        hard-heads/horse-woman-profile""",
+}
+"""Each is paired with the next in colour, and with the one after that in black and white."""
+_SHOT_FRAMES = 9
+_RATE_HZ = 12
+_SHOT_SIDE = 320
+_SHOT_RADII = 7
+"""The side of a stranger's shot, in radii of the face."""
 _CHEEKS = [50, 101, 118, 5, 347, 330, 280, 425, 205]
 """Mesh points around the skin between the eyes and the mouth."""
-_EXCERPT_S = (1.2, 0.4)
-"""Its start and its duration."""
-_TIMED = "clips/evening-woman-wall.mp4"
-_CHOICE = "hair=#00E000"
+_TIMED = "reels/food-market.mp4"
+_TIMED_S = 10
+_ROUNDS = 2
 
 
-def read_frames(path: Path) -> list[np.ndarray]:
-    with av.open(path) as file:
-        return [frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)]
+@dataclass(frozen=True)
+class DrawnFace:
+    """One face in one frame of a result."""
+
+    time_s: float
+    role: int | None
+    """The index of its character; None if it was estimated within its shot."""
+    has_chosen_skin: bool
+    cheeks: list[list[float]]
+    """`_CHEEKS` in pixels."""
 
 
-def write_frames(path: Path, frames: list[np.ndarray]) -> None:
-    with av.open(path, "w") as file:
-        stream = file.add_stream(
-            "libx264", _RATE_HZ, {"crf": "14"}, width=frames[0].shape[1], height=frames[0].shape[0]
-        )
-        for frame in frames:
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
-        file.mux(stream.encode())
+@dataclass(frozen=True)
+class Recording:
+    """What a run drew."""
+
+    characters: list[str]
+    faces: list[DrawnFace]
+    """By time, and the largest of a frame first."""
+
+    def at(self, time_s: float) -> DrawnFace:
+        """The largest face of the nearest frame that has one."""
+        return min(self.faces, key=lambda face: abs(face.time_s - time_s))
+
+    def count_characters(self, times: tuple[float, ...]) -> int:
+        """A face without a role counts as one more."""
+        roles = [self.at(time_s).role for time_s in times]
+        return len(set(roles) - {None}) + roles.count(None)
 
 
-def find_faces(clip: Path, frame: int) -> list[FacePlace]:
-    """The faces of a frame, largest first."""
-    return list(FaceSearch(clip, frame / scenivid.probe(clip).rate_hz, ReadSettings()).places.values())
-
-
-def crop(frame: np.ndarray, x: float, y: float, box: np.ndarray, size: np.ndarray) -> np.ndarray:
-    """Resize a box around a point. `box` and `size` are a width and a height in pixels."""
-    whole = np.array(frame.shape[1::-1])
-    box = np.minimum(box, whole).astype(int)
-    left, top = np.clip(whole * (x, y) - box / 2, 0, whole - box).astype(int)
-    return cv2.resize(
-        frame[top : top + box[1], left : left + box[0]], size.tolist(), interpolation=cv2.INTER_AREA
-    )
-
-
-def make_edit(clip: Path, path: Path) -> None:
-    frames = read_frames(clip)
-    whole = np.array(frames[0].shape[1::-1])
-    size = 2 * (whole * min(_SHORT_SIDE / whole.min(), 1) // 2).astype(int)
-    edit = []
-    for shot, first in enumerate(np.linspace(0, len(frames) - _SHOT_FRAMES, _SHOTS).astype(int).tolist()):
-        face = next(iter(find_faces(clip, first)), FacePlace(0.5, 0.4, 0, 0))
-        box = whole / (_ZOOM if shot % 2 else 1)
-        edit += [crop(one, face.x, face.y, box, size) for one in frames[first : first + _SHOT_FRAMES]]
-    write_frames(path, edit)
-
-
-def make_dialogue(clip: Path, path: Path) -> None:
-    """The two largest faces of the first frame take turns, for four shots."""
-    frames = read_frames(clip)
-    speakers = find_faces(clip, 0)[:2]
-    edit = []
-    for shot, first in enumerate(np.linspace(0, len(frames) - _SHOT_FRAMES, 4).astype(int).tolist()):
-        face = min(find_faces(clip, first), key=speakers[shot % 2].distance)
-        box = np.array([0.8, 1]) * _CLOSE_UP_RADII * face.radius_y * len(frames[0])
-        edit += [
-            crop(one, face.x, face.y, box, np.array([384, 480])) for one in frames[first:][:_SHOT_FRAMES]
-        ]
-    write_frames(path, edit)
-
-
-def record(source: Path, result: Path, options: dict[str, Any]) -> None:
-    """Stylize a clip, and save the most central face and the first paints of each frame as JSON."""
-    log: dict[str, Any] = {"faces": {}, "paints": {}}
-    update, step = Faces._update, PaintMixer.step
+def record(source: Path, result: Path, **options: Any) -> Recording:
+    """Stylize a clip in this process."""
+    drawn = []
+    update = Faces._update
 
     def update_and_log(self: Faces, scene: Any, cast: Any) -> Any:
         faces = update(self, scene, cast)
-        middle = np.array(scene.display_size[::-1]) / 2
-        for face, character in sorted(
-            faces.values(), key=lambda one: -np.linalg.norm(one[0].centre - middle)
-        ):
-            log["faces"][round(scene.time_s * _RATE_HZ)] = {
-                "design": next(iter(character.designs)) if character.known.on else None,
-                "beard": character.attire.beard > 0.5,
-                "is_chosen": character.choices.hair is not None,
-                "cheeks": face.points[_CHEEKS, :2].tolist(),
-            }
+        roles = {person.track: person.role for person in cast.people.persons}
+        for track, (face, character) in faces.items():
+            cheeks = face.points[_CHEEKS, :2].tolist()
+            drawn.append(DrawnFace(scene.time_s, roles[track], character.choices.skin is not None, cheeks))
         return faces
 
-    def step_and_log(self: PaintMixer, before: Any, cast: Any, *more: Any) -> Any:
-        states = step(self, before, cast, *more)
-        for one in list(states[1].persons.values())[:1]:
-            log["paints"][f"{cast.people.time_s:.3f}"] = (255 * one.brightness * one.swatches.paints).tolist()
-        return states
-
-    options |= {name: Fraction(str(options[name])) for name in ("start", "duration") if name in options}
-    with patch.object(Faces, "_update", update_and_log), patch.object(PaintMixer, "step", step_and_log):
-        report = scenivid.stylize(source, result, sky="keep", overwrite=True, **options)
-    log["characters"] = getattr(report, "characters", ())
-    result.with_suffix(".json").write_text(json.dumps(log), encoding="utf-8")
+    with patch.object(Faces, "_update", update_and_log):
+        report = scenivid.stylize(source, result, overwrite=True, **options)
+    return Recording(list(report.characters), drawn)
 
 
-def render(tree: Path, source: Path, result: Path, **options: Any) -> dict[str, Any]:
-    """The log of `record` in a checkout."""
-    if not result.with_suffix(".json").exists():
+def render(tree: Path, source: Path, result: Path) -> Recording:
+    """`record` with the default options, in a checkout."""
+    log = result.with_suffix(".json")
+    if not log.exists():
         result.parent.mkdir(exist_ok=True)
-        text = json.dumps(options).replace("{", "{{").replace("}", "}}")
-        Program((sys.executable, __file__, "--record", "{source}", "{result}", text), tree).used(
-            source, result
-        )
-    return dict(json.loads(result.with_suffix(".json").read_text(encoding="utf-8")))
+        Program((sys.executable, __file__, "--record", "{source}", "{result}"), tree).used(source, result)
+    stored = json.loads(log.read_text(encoding="utf-8"))
+    return Recording(stored["characters"], [DrawnFace(**face) for face in stored["faces"]])
 
 
-def measure_skin(video: Path, faces: dict[str, Any]) -> float:
-    """The range of the lit skin between the shots."""
+def read_frames(path: Path) -> Iterator[tuple[float, np.ndarray]]:
+    """The time and the RGB of each frame."""
+    with av.open(path) as file:
+        for frame in file.decode(video=0):
+            yield frame.time, frame.to_ndarray(format="rgb24")
+
+
+def measure_skin(video: Path, faces: list[DrawnFace]) -> float:
+    """The range of the lit skin between faces, which are in the order of their times."""
     frames = read_frames(video)
-    shots: dict[int, list[float]] = {}
-    for number, face in faces.items():
-        mask = np.zeros(frames[0].shape[:2], np.uint8)
-        cv2.fillConvexPoly(mask, cv2.convexHull(np.array(face["cheeks"], np.int32)), 1)
-        if mask.any():
-            level = np.percentile(frames[int(number)].mean(2)[mask > 0], 65)
-            shots.setdefault(int(number) // _SHOT_FRAMES, []).append(level)
-    return float(np.ptp([np.median(levels) for levels in shots.values()]))
+    levels = []
+    for face in faces:
+        frame = next(rgb for time_s, rgb in frames if time_s > face.time_s - 1e-3)
+        mask = np.zeros(frame.shape[:2], np.uint8)
+        cv2.fillConvexPoly(mask, cv2.convexHull(np.array(face.cheeks, np.int32)), 1)
+        levels.append(np.percentile(frame.mean(2)[mask > 0], 65))
+    return float(np.ptp(levels))
 
 
-def write_sheet(path: Path, videos: list[Path]) -> None:
-    """A row for each video, with the middle frame of each shot."""
-    rows = [np.hstack(read_frames(video)[_SHOT_FRAMES // 2 :: _SHOT_FRAMES]) for video in videos]
-    cv2.imwrite(str(path), np.vstack(rows)[..., ::-1])
+def compare_edits(data: Path, trees: dict[str, Path], out: Path) -> results.Figures:
+    """A row for each edit. `trees` are checkouts, by the end of their columns' names."""
+    figures: results.Figures = {}
+    for name, people in EDITS.items():
+        source = data / f"{name}.mp4"
+        row = figures[source.stem] = {results.PEOPLE: [float(len(people))]}
+        for suffix, tree in trees.items():
+            result = out / f"version{suffix}" / source.name
+            drawn = render(tree, source, result)
+            ranges = (measure_skin(result, list(map(drawn.at, times))) for times in people)
+            row[results.CHARACTERS + suffix] = [sum(map(drawn.count_characters, people))]
+            row[results.LISTED + suffix] = [len(drawn.characters)]
+            row[results.SKIN_RANGE + suffix] = [round(max(ranges), 1)]
+    return figures
 
 
-def compare_edits(clips: list[Path], trees: dict[str, Path], out: Path) -> dict[str, list[float]]:
-    """Print a table, and return the skin's range in each edit, for the source and for both styles."""
-    measured: dict[str, list[float]] = {results.SOURCE: [], "anime": [], "scene": []}
-    print("| Edit | Filmed range | Skin range: before, now | Designs: before, now | Beards: before, now |")
-    print("|---|--:|--:|--:|--:|")
-    for clip in clips:
-        if not (edit := out / clip.name).exists():
-            make_edit(clip, edit)
-        renders = [out / version / clip.name for version in trees]
-        logs = [
-            render(tree, edit, result)["faces"] for tree, result in zip(trees.values(), renders, strict=True)
-        ]
-        ranges = [f"{measure_skin(result, log):.0f}" for result, log in zip(renders, logs, strict=True)]
-        designs, beards = (
-            [str(len({face[key] for face in log.values()} - {None})) for log in logs]
-            for key in ("design", "beard")
-        )
-        cells = (", ".join(one) for one in (ranges, designs, beards))
-        print(f"| {clip.stem} | {measure_skin(edit, logs[-1]):.0f} | {' | '.join(cells)} |", flush=True)
-        write_sheet(edit.with_suffix(".jpg"), [edit, *renders])
-        render(HERE, edit, scene := out / "scene" / clip.name, style="scene")
-        for values, video in zip(measured.values(), (edit, renders[-1], scene), strict=True):
-            values.append(measure_skin(video, logs[-1]))
-    return measured
-
-
-def publish(ranges: dict[str, list[float]], out: Path, seconds: float) -> None:
-    """Store the ranges beside the benchmark's figures. `benchmark.py --render` puts them in the manual."""
-    figures = {
-        name: {"Median": [round(float(np.median(values)), 2)], "Largest": [round(max(values), 2)]}
-        for name, values in ranges.items()
-    }
+def publish(figures: results.Figures, before: Path, out: Path, seconds: float) -> None:
+    """Store them beside the benchmark's figures. `benchmark.py --render` puts them in the manual."""
     measurement = results.Measurement(
         commit=name_commit(HERE),
         machine=describe_machine(Clips([], out)),
         date=time.strftime("%Y-%m-%d"),
-        frames=_SHOTS * _SHOT_FRAMES,
+        frames=None,
         seconds=round(seconds, 1),
         load=0.0,
         figures=figures,
+        before=name_commit(before),
         version=results.read_version(),
     )
     results.save(results.load(results.RESULTS) | {results.CUTS: measurement}, results.RESULTS)
 
 
-def check_dialogues(clips: list[Path], out: Path) -> None:
-    print("| Dialogue | Characters | Frames with the first person's hair: their own, the other's |")
-    print("|---|--:|--:|")
-    for clip in clips:
-        if not (edit := out / f"dialogue-{clip.name}").exists():
-            make_dialogue(clip, edit)
-        result = out / "now" / edit.name
-        first = min(find_faces(edit, 0), key=FacePlace(0.5, 0.5, 1, 1).distance)
-        log = render(HERE, edit, result, character=[f"{first.x:.0%},{first.y:.0%}:{_CHOICE}"])
-        speakers = [
-            [
-                face["is_chosen"]
-                for number, face in log["faces"].items()
-                if int(number) // _SHOT_FRAMES % 2 == turn
-            ]
-            for turn in (0, 1)
-        ]
-        counts = ", ".join(f"{sum(frames)} of {len(frames)}" for frames in speakers)
-        print(f"| {clip.stem} | {len(log['characters'])} | {counts} |", flush=True)
-        write_sheet(edit.with_suffix(".jpg"), [edit, result])
+def crop_shot(clip: Path) -> list[np.ndarray]:
+    """Every other frame of a clip's beginning, around its largest face."""
+    face = next(iter(FaceSearch(clip, Fraction(0), ReadSettings()).places.values()))
+    shot = []
+    for _, (_, frame) in zip(range(2 * _SHOT_FRAMES), read_frames(clip), strict=False):
+        whole = np.array(frame.shape[1::-1])
+        side = int(min(_SHOT_RADII * face.radius_y * whole[1], *whole))
+        left, top = np.clip(whole * (face.x, face.y) - side / 2, 0, whole - side).astype(int)
+        crop = frame[top : top + side, left : left + side]
+        shot.append(cv2.resize(crop, (_SHOT_SIDE, _SHOT_SIDE), interpolation=cv2.INTER_AREA))
+    return shot[::2]
 
 
-def check_excerpts(clips: list[Path], out: Path) -> None:
-    print("| Clip | Largest difference of a channel: skin, hair |")
-    print("|---|--:|")
-    start, duration = _EXCERPT_S
-    for clip in clips:
-        if (scenivid.probe(clip).duration or 0) < start + duration:
-            continue
-        whole = render(HERE, clip, out / "now" / f"whole-{clip.name}", duration=round(start + duration, 3))
-        excerpt = render(HERE, clip, out / "now" / f"excerpt-{clip.name}", start=start, duration=duration)
-        shared = whole["paints"].keys() & excerpt["paints"].keys()
-        differences = [np.subtract(whole["paints"][time], excerpt["paints"][time]) for time in shared]
-        skin, hair = np.abs(differences).max((0, 2)) if shared else (np.nan, np.nan)
-        print(f"| {clip.stem} | {skin:.1f}, {hair:.1f} |", flush=True)
+def write_frames(path: Path, frames: list[np.ndarray], is_grey: bool) -> None:
+    with av.open(path, "w") as file:
+        stream = file.add_stream("libx264", _RATE_HZ, {"crf": "14"}, width=_SHOT_SIDE, height=_SHOT_SIDE)
+        for rgb in frames:
+            frame = av.VideoFrame.from_ndarray(rgb, "rgb24")
+            file.mux(stream.encode(frame.reformat(format="gray") if is_grey else frame))
+        file.mux(stream.encode())
 
 
-def time_survey(clip: Path, out: Path) -> None:
-    from scenivid.engine.surveyor import Surveyor  # `record` also runs in versions without it
+def share_character(pair: Path, face_recognition: str) -> bool:
+    options = {"style": "none", "faces": "anime", "face_recognition": face_recognition}
+    drawn = record(pair, pair.with_name("drawn.mp4"), **options)
+    cut_s = (_SHOT_FRAMES - 0.5) / _RATE_HZ
+    first = {face.role for face in drawn.faces if face.time_s < cut_s}
+    second = {face.role for face in drawn.faces if face.time_s > cut_s}
+    return bool(first & second - {None})
 
-    finish, seconds = Surveyor.finish, []
 
-    def finish_and_time(*arguments: Any) -> Any:
-        began = time.process_time()
-        survey = finish(*arguments)
-        seconds.append(time.process_time() - began)
-        return survey
+def check_strangers(data: Path, out: Path) -> None:
+    print("| Skin | Footage | Pairs | Share a character | The same with `--face-recognition off` |")
+    print("|---|---|--:|--:|--:|")
+    for tone, names in _STRANGERS.items():
+        shots = [crop_shot(data / f"{name}.mp4") for name in names.split()]
+        for step, footage in enumerate(("colour", "black and white"), 1):
+            shared = []
+            for index, shot in enumerate(shots):
+                pair = out / f"{tone}-{index}-{step}.mp4"
+                write_frames(pair, shot + shots[(index + step) % len(shots)], is_grey=step > 1)
+                shared.append([share_character(pair, value) for value in ("on", "off")])
+            by_faces, by_colours = np.sum(shared, 0)
+            print(f"| {tone} | {footage} | {len(shots)} | {by_faces} | {by_colours} |", flush=True)
 
-    print("| Video | Processor time of the survey | Of the run |")
-    print("|---|--:|--:|")
-    for length_s, duration in (10, None), (3600, Fraction(1, 10)):
-        video = out / f"{length_s}s.mp4"
-        loop = ["-stream_loop", "-1", "-i", str(clip), "-t", str(length_s), "-an", "-c", "copy", str(video)]
-        subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-v", "error", "-y", *loop], check=True)
-        began = time.process_time()
-        with patch.object(Surveyor, "finish", finish_and_time):
-            scenivid.stylize(video, out / "timed.mp4", duration=duration, overwrite=True)
-        whole = "" if duration else f"{time.process_time() - began:.0f} s"
-        print(f"| {length_s} s | {seconds[-1]:.1f} s | {whole} |", flush=True)
+
+def measure_cues(data: Path) -> None:
+    from scenivid.perception.faces.appearance import CUES  # `record` also runs in versions without them
+
+    models = face_models([])
+    views = []
+    for name in " ".join(_STRANGERS.values()).split():
+        search = FaceSearch(data / f"{name}.mp4", Fraction(0), ReadSettings())
+        views.append(search.read_appearance(next(iter(search.places)), models, people_parser()))
+    means = np.nanmean([one.differences(other) for one, other in combinations(views, 2)], 0)
+    for name, mean in zip(CUES, means, strict=True):
+        print(f'"{name}": {mean:.2g},')
+
+
+def compare_costs(clip: Path, before: Path, out: Path) -> None:
+    """The versions take turns, and the cheapest run of each counts, since the first may compile kernels."""
+    video = out / "timed.mp4"
+    cut = ["-i", str(clip), "-t", str(_TIMED_S), "-an", "-c", "copy", str(video)]
+    subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-v", "error", "-y", *cut], check=True)
+    programs = [stylize("anime", "standard", tree) for tree in (before, HERE)]
+    runs = [[program.used(video) for program in programs] for _ in range(_ROUNDS)]
+    (old_s, old_mb), (new_s, new_mb) = np.min([[(one.cpu_s, one.peak_mb) for one in run] for run in runs], 0)
+    print(f"Processor time: {old_s:.1f} s before, {new_s:.1f} s now, a ratio of {new_s / old_s:.3f}")
+    print(f"Peak memory: {old_mb:.0f} MB before, {new_mb:.0f} MB now")
 
 
 def main() -> None:
     if sys.argv[1:2] == ["--record"]:
-        return record(Path(sys.argv[2]), Path(sys.argv[3]), json.loads(sys.argv[4]))
+        result = Path(sys.argv[3])
+        log = json.dumps(record(Path(sys.argv[2]), result), default=vars)
+        result.with_suffix(".json").write_text(log, encoding="utf-8")
+        return
+    parts = ["edits", "strangers", "cues", "cost"]
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("--before", type=Path, required=True)
     parser.add_argument("--out", type=Path, required=True)
-    parser.add_argument("--parts", nargs="+", default=["edits", "dialogues", "excerpts", "cost"])
-    parser.add_argument("--sets", nargs="+", choices=_SETS, default=list(_SETS))
+    # The options of 1.8.0 are accepted too.
+    parser.add_argument("--parts", nargs="+", default=parts)
+    parser.add_argument("--sets", nargs="+", help=argparse.SUPPRESS)
     parser.add_argument("--publish", action="store_true", help="store the edits' figures for the manual")
     options = parser.parse_args()
-    data, out = options.data.resolve(), options.out.resolve()
+    data, before, out = (path.resolve() for path in (options.data, options.before, options.out))
     out.mkdir(parents=True, exist_ok=True)
-    clips = [data / f"{name}.mp4" for one in options.sets for name in _SETS[one].split()]
-    if "edits" in options.parts:
+    if {"edits", "excerpts"} & set(options.parts):
         began = time.perf_counter()
-        ranges = compare_edits(clips, {"before": options.before.resolve(), "now": HERE}, out)
+        figures = compare_edits(data, {"": HERE, f", {results.BEFORE}": before}, out)
+        print(results.section_table(results.CUTS, figures))
         if options.publish:
-            publish(ranges, out, time.perf_counter() - began)
-    if "dialogues" in options.parts:
-        check_dialogues([data / f"{name}.mp4" for name in _DIALOGUES.split()], out)
-    if "excerpts" in options.parts:
-        check_excerpts(clips, out)
+            publish(figures, before, out, time.perf_counter() - began)
+    if {"strangers", "dialogues"} & set(options.parts):
+        check_strangers(data, out)
+    if "cues" in options.parts:
+        measure_cues(data)
     if "cost" in options.parts:
-        time_survey(data / _TIMED, out)
+        compare_costs(data / _TIMED, before, out)
 
 
 if __name__ == "__main__":

@@ -223,7 +223,7 @@ class SettingsFields:
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Bloom around bright areas. [default: from the style]")
     faces: str | None = option(None, "Style", choices=("keep", "anime"), used_in=STYLE_FILES | LIVE,
-        help="Redraw faces in anime style; downloads face models at first use. [default: from the"
+        help="Redraw faces in anime style, with downloaded models. [default: from the"
              " style]")
     face_strength: float = option(1.0, "Style", "number", 0, 1,
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
@@ -266,13 +266,16 @@ class SettingsFields:
         help="Let scene, ink and anime correct dull light and colour casts; off keeps the filmed light and"
              " people's filmed colours, for graded footage.")
     character: tuple[str, ...] | None = None
-    """Colours, eyes, beards and glasses for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
+    """Colours, eyes, lips, beards and glasses for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
     audio: str = option("auto", "Output", choices=AUDIO_MODES,
         help="auto converts the audio of an .mp4 to AAC unless it is AAC or MP3, so that it plays everywhere;"
              " copy keeps every codec that the container can store.")
     tone_map: str = option("auto", "Input", choices=TONE_MAPS,
         help="Curve from HDR to SDR. phone is darker and keeps more highlights; auto uses it for HLG with a"
              " phone's metadata.")
+    face_recognition: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES,
+        help="Match people across shots by their faces, which are compared on this computer only; off matches"
+             " them by their colours alone.")
 # fmt: on
 
 

@@ -27,7 +27,11 @@ SOURCE = "source"
 BEFORE = "before"
 """Ends the names of the columns that compare with the checkout of `--before`."""
 CUTS = "cuts"
-"""The section that eval/cast.py measures, with a row for the source and for each style."""
+"""The section that eval/cast.py measures, with a row for each edit, and these columns."""
+PEOPLE = "Main people"
+CHARACTERS = "Their characters"
+LISTED = "All listed characters"
+SKIN_RANGE = "Range of the skin"
 EVERY_FRAME = "anime-every-frame"
 """The variant without inbetweens."""
 PER_FRAME = "anime-per-frame"
@@ -65,7 +69,6 @@ _QUANTITIES = {
 }
 _HEADLINE_QUANTITIES = "popping_over_source", "e_warp_over_source"
 _TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
-_RANGES = {"Median": "{:.1f}", "Largest": "{:.0f}"}
 _RATIO = "{:.2f}"
 _HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "MB": "Peak memory, MB"}
 _MISSING = "–"
@@ -117,7 +120,7 @@ def column_name(variant: str, quantity: str) -> str:
 
 def section_table(name: str, figures: Figures, title: str = "") -> str:
     """Format a section's figures as Markdown, with the title in the first cell."""
-    return _all_clips_table(figures, title) if name == ALL_CLIPS else _timing_table(figures, title)
+    return {ALL_CLIPS: _all_clips_table, TIMING: _timing_table, CUTS: _cuts_table}[name](figures, title)
 
 
 def read_version() -> str:
@@ -190,7 +193,7 @@ def _summarize(clips: Figures, variant: str, key: str, with_range: bool = False)
 
 
 def _format_timed(row: Row, column: str) -> str:
-    return (_TIMED | _RANGES).get(column, _RATIO).format(*row[column]) if column in row else _MISSING
+    return _TIMED.get(column, _RATIO).format(*row[column]) if column in row else _MISSING
 
 
 def _timing_table(timing: Figures, title: str) -> str:
@@ -199,6 +202,12 @@ def _timing_table(timing: Figures, title: str) -> str:
         [_name_style(style), *(_format_timed(row, column) for column in columns)]
         for style, row in timing.items()
     )
+    return _markdown([title, *columns], rows)
+
+
+def _cuts_table(edits: Figures, title: str) -> str:
+    columns = dict.fromkeys(column for row in edits.values() for column in row)
+    rows = ([f"`{name}`", *(f"{row[column][0]:.0f}" for column in columns)] for name, row in edits.items())
     return _markdown([title, *columns], rows)
 
 
@@ -221,9 +230,6 @@ def _headline(results: Results) -> str:
     rows = [
         [label, *(_summarize(clips, variant, key) for variant in variants)] for key, label in labels.items()
     ]
-    if CUTS in results:
-        ranges = (_format_timed(results[CUTS].figures.get(variant, {}), "Median") for variant in variants)
-        rows.append(["Change of the skin across cuts", *ranges])
     for column, label in _HEADLINE_TIMED.items():
         rows.append([label, *(_format_timed(timing.get(variant, {}), column) for variant in variants)])
     return _markdown([_name_versions(results.values()), *variants.values()], rows)

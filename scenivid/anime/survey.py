@@ -24,11 +24,13 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.accessories import Accessories
+from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.colours import colour_estimator
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
 from scenivid.perception.faces.glasses import Rims, update_rims
-from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
+from scenivid.perception.faces.roster import KnownPerson, group_views, match_person
 from scenivid.perception.faces.traits import FaceTraits, rate_view
+from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
 
@@ -38,8 +40,8 @@ _WHOLE = (1.2, 2.4)
 """A ramp of head units between a face and the frame's border. The colour model misjudges a cropped head."""
 _UNCLEAR = 0.2
 """The quality below which a view may differ much from the others of its person, as a profile does."""
-_TURNED = 1.5
-"""The `Appearance.distance` within which it is the head that was in its place. Neighbours begin at 1.6."""
+_TURNED = 0.5
+"""The `Appearance.distance` within which it is the head that was in its place."""
 _FADED = 0.75
 _FADE_S = 2.5
 """A frame that has this share of another's brightness, within this time, is in a fade."""
@@ -48,6 +50,8 @@ _SAME_PLACE = 3.0
 _SETTING_SIZE = (18, 32)
 _SAME_SETTING = 0.12
 """The median difference between two such images of one take."""
+_LIPSTICK = 0.6
+"""The share of somebody's views that must show it. Food and coloured light redden lips in single ones."""
 _POOR = 0.02
 """Added to each view's weight, so that somebody who is seen only in profile gets a character too."""
 
@@ -98,11 +102,12 @@ class Survey:
         )
 
     def include(self, face: Appearance) -> tuple[Survey, int]:
-        """The survey with the person whom a face shows, and their index. Nothing is decided for a new one."""
-        if (known := match_person(self.roster, face)) is not None:
-            return self, known
-        extended = replace(self, roster=(*self.roster, KnownPerson((face,))), roles=(*self.roles, NO_ROLE))
-        return extended, len(self.roles)
+        """The survey with one more view, and the index of its person. Nothing is decided from that view."""
+        if (index := match_person(self.roster, face).person) is None:
+            roster = (*self.roster, KnownPerson((face,)))
+            return replace(self, roster=roster, roles=(*self.roles, NO_ROLE)), len(self.roles)
+        known = replace(self.roster[index], appearances=(*self.roster[index].appearances, face))
+        return replace(self, roster=(*self.roster[:index], known, *self.roster[index + 1 :])), index
 
     def describe(self, index: int, has_paints: bool) -> CharacterChoices:
         """The choices that draw a person much as their role does. Glasses are left to each shot."""
@@ -114,15 +119,17 @@ class Survey:
             hair = role.complexion.hair
             choices |= CharacterChoices(tuple(role.complexion.skin), None if hair is None else tuple(hair))
         if role.traits and role.facial_hair:
+            has_lipstick = role.traits.lipstick and not worn.beard.on
             choices |= CharacterChoices(
                 eyes=tuple(iris_colour(role.traits.iris, worn.glasses.level)),
                 design=choose_design(role.traits),
                 beard=role.facial_hair.cut if worn.beard.on else None,
+                lips=tuple(role.complexion.skin * role.traits.lips) if has_lipstick else "none",
             )
         return choices
 
 
-def view_faces(people: People, frame: SourceFrame, time_s: float) -> list[FaceView]:
+def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s: float) -> list[FaceView]:
     """Measure the faces that were found in a frame."""
     views = []
     for person, seen in people.with_faces:
@@ -140,7 +147,7 @@ def view_faces(people: People, frame: SourceFrame, time_s: float) -> list[FaceVi
         view = FaceView(
             time_s=time_s,
             place=place,
-            appearance=Appearance.read(head, has_mesh),
+            appearance=Appearance.read(models, head, has_mesh),
             quality=has_mesh * rate_view(head) * ramp(head.face.unit, *_LARGE) * ramp(to_border, *_WHOLE),
             is_confirmed=has_mesh or seen.visibility.shows_eye,
             colours=ColourView(filmed.filmed, colours, frame.light, filmed.hair_shows),
@@ -213,9 +220,10 @@ def _decide_role(views: Sequence[FaceView]) -> Role:
     traits, facial_hair, rims = zip(*(view.shapes for view in shaped if view.shapes), strict=True)
     weights = np.array([_weigh(view) for view in shaped])
     bearded, bespectacled, _ = np.array([view.accessories.evidence for view in shaped]).T + _POOR
+    mean = average_leaves(traits, weights)
     return Role(
         complexion,
-        average_leaves(traits, weights),
+        replace(mean, lipstick=float(mean.lipstick > _LIPSTICK)),
         average_leaves(facial_hair, weights * bearded),
         average_leaves(rims, weights * bespectacled),
     )

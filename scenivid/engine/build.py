@@ -14,7 +14,7 @@ from scenivid.engine.face_point import parse_character
 from scenivid.engine.facts import DeviceFacts, SourceFacts
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
-from scenivid.engine.model_files import identify_models
+from scenivid.engine.model_files import allow_face_models, identify_models
 from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
 from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
@@ -202,7 +202,8 @@ def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None
         return None, None
     waits_for_face = is_optional and settings.layers == "on"  # the layer then has the note
     waiting: list[str] = []
-    models = face_models(waiting if waits_for_face else request.notes, first_models, daily=is_optional)
+    allowed = allow_face_models(settings, first_models)
+    models = face_models(waiting if waits_for_face else request.notes, allowed, daily=is_optional)
     return models, next(iter(waiting), None)
 
 

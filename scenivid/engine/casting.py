@@ -11,6 +11,12 @@ from scenivid.engine.stage_list import host_parser
 from scenivid.engine.surveyor import Surveyor, can_survey
 from scenivid.perception.people import PeopleModels
 
+_BY_COLOURS = (
+    "People are matched across shots by their colours, so one person may become several characters. To match"
+    " them by their faces, run `scenivid weights fetch face-embedding`; --face-recognition off hides this"
+    " note."
+)
+
 
 def cast_people(
     request: Request, plan: Plan, models: PeopleModels, faces: ChosenFaces | None
@@ -20,8 +26,10 @@ def cast_people(
     survey = request.shot.survey or Survey()
     if request.reader is not None and can_survey(request.reader):
         survey = Surveyor(request.reader, request.settings, models, parser).finish(request.job_folder)
+        if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
+            request.notes.append(_BY_COLOURS)
     if faces is not None:
-        faces, survey = faces.assign_roles(survey, parser)
+        faces, survey = faces.assign_roles(survey, models, parser)
     has_paints = plan.layered and request.settings.auto_exposure == "on"
     characters = []
     for role, (time_s, place) in enumerate(survey.portraits):

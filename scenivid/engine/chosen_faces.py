@@ -1,7 +1,8 @@
 """Applies `--keep-face` and `--character` to the faces that a run tracks.
 
-Within the shot of a point, its `FacePath` says which face is meant. In other shots, a `--character` applies
-to the faces with the same role. `--keep-face` doesn't, because a wrong match would show a real face.
+A `--character` applies to the faces with the role of the face at its point. Its `FacePath` decides only where
+the roles can't, since tracking takes about as long as rendering. `--keep-face` always follows its path, and
+never leaves its shot, because a wrong match would show a real face.
 """
 
 from __future__ import annotations
@@ -20,8 +21,9 @@ from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
+from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
-from scenivid.perception.person import HeadPlace
+from scenivid.perception.person import Person
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 
@@ -38,6 +40,7 @@ class _Target:
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
     role: int | None = None
+    """That of a `--character`, after `assign_roles`."""
 
 
 @dataclass(frozen=True)
@@ -83,37 +86,46 @@ class ChosenFaces:
                 characters.append((target("--character", point), choices))
         return cls(kept, everyone, characters, notes)
 
-    def assign_roles(self, survey: Survey, parser: Parser) -> tuple[ChosenFaces, Survey]:
+    def assign_roles(
+        self, survey: Survey, models: PeopleModels, parser: Parser
+    ) -> tuple[ChosenFaces, Survey]:
         """Find each point's person in a survey, and add those whom it has missed."""
         characters = []
         for target, choices in self.characters:
-            survey, role = survey.include(target.path.read_appearance(parser))
+            survey, role = survey.include(target.path.read_appearance(models, parser))
             characters.append((replace(target, role=role), choices))
         return replace(self, characters=characters), survey
 
-    def choose_for_role(self, role: int | None) -> CharacterChoices:
+    def choose_for_role(self, role: int) -> CharacterChoices:
         """The choices for a person, outside the shots of the points."""
-        own = (choices for target, choices in self.characters if role is not None and target.role == role)
+        own = (choices for target, choices in self.characters if target.role == role)
         return reduce(or_, own, self.everyone)
 
-    def choose(self, pts: Fraction, head: HeadPlace, role: int | None = None) -> CharacterChoices | None:
-        """The choices for everyone, overridden field by field by those for this head; None if it is kept.
+    def choose(self, pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | None:
+        """The choices for everyone, overridden field by field by those for a person; None if they are kept.
 
         Args:
             pts: the frame's timestamp in the source, in seconds.
-            role: as in `Person`.
+            everybody: all persons of that frame.
         """
-        place = FacePlace.around(head)
-
-        def is_meant(target: _Target) -> bool:
-            sighting = self._find(target, pts)
-            return sighting is not None and sighting.is_same_face(place)
-
-        if any(map(is_meant, self.kept)):
+        place = FacePlace.around(person.place)
+        if any((seen := self._find(target, pts)) and seen.is_same_face(place) for target in self.kept):
             return None
-        elsewhere = [one for one in self.characters if self._find(one[0], pts) is None]
-        chosen = replace(self, characters=elsewhere).choose_for_role(role)
-        return reduce(or_, (choices for target, choices in self.characters if is_meant(target)), chosen)
+        by_role, by_path = [], []
+        for target, choices in self.characters:
+            seen = self._find(target, pts) if self._needs_path(target, pts, everybody) else None
+            if seen is None and target.role == person.role:
+                by_role.append(choices)
+            elif seen is not None and seen.is_same_face(place):
+                by_path.append(choices)
+        return reduce(or_, by_role + by_path, self.everyone)
+
+    def _needs_path(self, target: _Target, pts: Fraction, everybody: Sequence[Person]) -> bool:
+        """Whether two points compete for a role, or the roles may be wrong close to the point."""
+        if sum(other.role == target.role for other, _ in self.characters) > 1:
+            return True
+        is_alone = [one.role for one in everybody] == [target.role]
+        return not is_alone and target.path.is_near(pts - target.origin_s)
 
     def _find(self, target: _Target, pts: Fraction) -> Sighting | None:
         """The face in this frame, with a note if it was lost within its shot."""

@@ -6,6 +6,7 @@ from there, apart from the run. Previews, resumed runs and workers thus all get 
 
 from __future__ import annotations
 
+import logging
 import time
 from bisect import bisect_left
 from collections import deque
@@ -27,12 +28,13 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
-from scenivid.perception.faces.identity import OTHER_PERSON, ChosenFace, pattern_change, read_appearance
-from scenivid.perception.faces.roster import Appearance
+from scenivid.perception.faces.identity import ChosenFace, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker, is_same_size
+from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
@@ -58,6 +60,11 @@ _SAME_PLACE = 0.35
 """Radii by which two trackers may disagree about a face."""
 _LONGEST_ABSENCE_S = 1.25
 """Time for which a hidden face is looked for. The margin over a second lets the detector find it again."""
+_NEAR_S = 4
+"""Time on either side of a point within which tracking doesn't delay a preview much."""
+_REPORT_FRAMES = 100
+"""Tracked frames between two messages, while one frame waits for them."""
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -136,12 +143,12 @@ class FaceSearch:
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
         self.places = {track.number: FacePlace.of(track.face, canvas.size) for track in self._tracks}
 
-    def read_appearance(self, number: int, parser: Parser) -> Appearance:
+    def read_appearance(self, number: int, models: PeopleModels, parser: Parser) -> Appearance:
         """What a face is matched to the people of the whole video by."""
         track = next(one for one in self._tracks if one.number == number)
         canvas = Canvas.of(self._frame)
         parts = parse_head(parser, canvas, track.face, FINE_GRID)
-        return Appearance.read(Head(track.face, canvas, parts, track.grid), track.has_mesh)
+        return Appearance.read(models, Head(track.face, canvas, parts, track.grid), track.has_mesh)
 
     def follow(self, number: int, direction: int) -> Iterator[Sighting]:
         """Yield a face in each later (1) or earlier (−1) frame, until its shot ends or it is lost."""
@@ -156,7 +163,7 @@ class FaceSearch:
         chosen.find(tracks, canvas, 0.0)
         last = Sighting(self.time_s, self.places[number])
         hidden: list[Sighting] = []
-        look = chosen.appearance if track.has_mesh else None
+        replaced: list[Sighting] = []
         for frames, clip in enumerate(self._frames(direction), 1):
             time_s = clip.pts[0] - self._info.start
             unseen_s = float(abs(time_s - last.time_s))
@@ -169,14 +176,17 @@ class FaceSearch:
             found, others = chosen.find(tracks, canvas, unseen_s)
             if ending == "transition" and (found is None or chosen.has_changed(canvas)):
                 break
-            previous, look = look, read_appearance(found.face, canvas) if found and found.has_mesh else None
-            if previous is not None and look is not None and pattern_change(previous, look) > OTHER_PERSON:
-                break  # a cut that wasn't detected has put another face in its place
-            if found is not None:
+            if found is not None and not chosen.is_replaced:
                 now = Sighting(time_s, FacePlace.of(found.face, canvas.size), _places(others, canvas))
-                yield from (one.between(last, now) for one in hidden)
+                yield from (one.between(last, now) for one in hidden + replaced)
                 yield (last := now)
-                hidden = []
+                hidden, replaced = [], []
+            elif chosen.is_replaced:  # unless it returns, a cut that wasn't detected has ended the shot
+                if unseen_s > _LONGEST_ABSENCE_S:
+                    yield from hidden
+                    yield replace(hidden[-1] if hidden else last, lost_s=last.time_s)
+                    return
+                replaced.append(Sighting(time_s, last.place, _places(others, canvas)))
             elif unseen_s > _LONGEST_ABSENCE_S:
                 yield from hidden
                 yield replace(last, time_s=time_s, others=_places(others, canvas), lost_s=last.time_s)
@@ -242,14 +252,26 @@ class FacePath:
         self._earlier = search.follow(number, -1)
         self._later = search.follow(number, 1)
 
+    def is_near(self, time_s: Fraction) -> bool:
+        """Whether a frame is reached quickly."""
+        return abs(time_s - self.point.time_s) <= _NEAR_S
+
     def reach(self, time_s: Fraction, deadline: float = inf) -> bool:
         """Track the face up to a frame; return False if `time.monotonic` passes `deadline` first."""
         sightings = self._sightings
+        known = len(sightings)
         while not sightings[0].time_s <= time_s <= sightings[-1].time_s:
             is_earlier = time_s < sightings[0].time_s
             if (entry := next(self._earlier if is_earlier else self._later, None)) is None:
                 break
             (sightings.appendleft if is_earlier else sightings.append)(entry)
+            if (len(sightings) - known) % _REPORT_FRAMES == 0:
+                _log.info(
+                    "Following the face at %s: at most %.0f s of video are left",
+                    self.point,
+                    abs(time_s - entry.time_s),
+                    extra={"event": "survey"},
+                )
             if time.monotonic() > deadline:
                 return False
         return True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
+from pathlib import Path
 from typing import Any
 
 from scenivid.engine.fingerprint import file_digest
@@ -50,8 +51,20 @@ def identify_models(
 
         files["accessories"] = accessory_model.WEIGHTS
         packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
-        files |= find_extras(FACES, first_models) | find_optional(FACES, first_models)
+        allowed = allow_face_models(settings, first_models)
+        files |= find_extras(FACES, allowed) | find_optional(FACES, allowed)
     return packages | {name: file_digest(path) for name, path in files.items()}
+
+
+def allow_face_models(settings: RunSettings, first_models: Container[str] | None = None) -> set[str]:
+    """The names of the optional face models that a run may use. `first_models` is as in `Request`."""
+    from scenivid.weights.extras import FACE_EMBEDDING
+    from scenivid.weights.wheel import FACES
+
+    names = {*FACES.extras, *(Path(name).stem for name in FACES.optional)}
+    if settings.face_recognition == "off":
+        names -= {file.name for file in FACE_EMBEDDING}
+    return {name for name in names if first_models is None or name in first_models}
 
 
 def describe_model_changes(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]:

@@ -76,6 +76,7 @@ class RunSettings:
     auto_exposure: str
     keep_face: tuple[str, ...] | None
     character: tuple[str, ...] | None
+    face_recognition: str
 
     # ONNX models
     onnx: OnnxOptions

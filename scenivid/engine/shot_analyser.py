@@ -9,6 +9,7 @@ from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.later_frames import read_later_frames
+from scenivid.engine.model_files import allow_face_models
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas
@@ -30,7 +31,7 @@ class ShotAnalyser:
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
         self._shots = shots = ShotTracker(transitions=True)
         backend = PlaneBackend(plan.format, shots)
-        models = face_models([]) if plan.effects.faces else None
+        models = face_models([], allow_face_models(request.settings)) if plan.effects.faces else None
         self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
         self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import time
+from collections.abc import Generator
 from contextlib import closing, suppress
 from math import ceil, inf
 from pathlib import Path
@@ -38,8 +39,6 @@ _MOST_FRAMES = 28
 """Limits of the number of surveyed frames."""
 _LEAST_SPACING = 3
 """Closer frames would add nothing, even in the shortest clip."""
-_FEW_FACES = 0.25
-"""The share of frames with a face up to which time is left for more, since the others take little."""
 _MOST_FACES = 6
 """The largest faces of a frame that are measured, which bounds the time for a crowd."""
 _FILE = "survey.states"
@@ -52,7 +51,7 @@ def can_survey(source: VideoReader) -> bool:
 
 
 class Surveyor:
-    """A survey that can be interrupted. It keeps no file open between its calls, and isn't thread-safe."""
+    """A survey that can be interrupted. It reads its source once, and isn't thread-safe."""
 
     def __init__(
         self, source: VideoReader, settings: RunSettings, models: PeopleModels, parser: Parser
@@ -64,21 +63,46 @@ class Surveyor:
         frames = source.info.frames or 0
         count = min(max(frames // _SPACING, _LEAST_FRAMES), _MOST_FRAMES, ceil(frames / _LEAST_SPACING))
         self._indices = spread_frames(source, count)
-        self._done = 0
-        self._with_faces: list[int] = []
-        self._has_looked_again = False
+        offset = frames // count // _LEAST_SPACING if frames <= _SPACING * _MOST_FRAMES else 0
+        self._second_looks = {index + offset for index in self._indices} - set(self._indices)
+        """Frames that are surveyed only if faces have just appeared, because a single view decides little."""
+        self._remaining = sorted({*self._indices, *self._second_looks})
+        self._had_faces = False
+        self._is_new = False
+        """Whether the last of `_indices` was the first with faces after one without."""
+        self._frames: Generator[tuple[int, Clip], None, None] | None = None
         self._views: list[FaceView] = []
         self.survey: Survey | None = None
         """The result, once there is one."""
 
     def advance(self, deadline: float = inf) -> Survey | None:
-        """Survey more frames; return None if `time.monotonic` passes `deadline` before the last one."""
-        while self.survey is None:
-            if not self._read_remaining(deadline):
+        """Survey more frames; return None if `time.monotonic` passes `deadline` before the last one.
+
+        The source then stays open until the next call, or until `close`.
+        """
+        if self.survey is not None:
+            return self.survey
+        if self._frames is None:
+            reading, lut = self._settings.reading, self._settings.lut
+            self._frames = read_frames(
+                self._source, self._remaining, tracking_size(self._source.info), reading, lut
+            )
+        frames, self._frames = self._frames, None  # after an error, it can't continue
+        for index, clip in frames:
+            self._survey_frame(index, clip)
+            self._remaining = [later for later in self._remaining if later > index]
+            if self._remaining and time.monotonic() > deadline:
+                self._frames = frames
                 return None
-            if self._has_looked_again or not self._look_again():
-                self.survey = Survey.of(self._views)
+        self._report_progress(len(self._indices))
+        self.survey = Survey.of(self._views)
         return self.survey
+
+    def close(self) -> None:
+        """Close the source. A later `advance` opens it again."""
+        if self._frames is not None:
+            self._frames.close()
+            self._frames = None
 
     def finish(self, folder: Path | None) -> Survey:
         """The whole survey. A job's work folder keeps it for its workers and for `--resume`."""
@@ -86,45 +110,31 @@ class Surveyor:
             with suppress(CheckpointError):
                 stored: Survey = load_states(folder / _FILE)
                 return stored
-        survey = self.advance()
+        with closing(self):
+            survey = self.advance()
         assert survey is not None
         if folder is not None:
             with atomic.output_errors(folder):
                 save_states(survey, folder / _FILE)
         return survey
 
-    def _read_remaining(self, deadline: float) -> bool:
-        size = tracking_size(self._source.info)
-        reading, lut = self._settings.reading, self._settings.lut
-        with closing(read_frames(self._source, self._indices[self._done :], size, reading, lut)) as frames:
-            for index, clip in frames:
-                self._report_progress()
-                if views := self._view_frame(clip):
-                    self._views += views
-                    self._with_faces.append(index)
-                self._done = self._indices.index(index) + 1
-                if time.monotonic() > deadline:
-                    return False
-        self._done = len(self._indices)
-        return True
+    def _survey_frame(self, index: int, clip: Clip) -> None:
+        if index in self._second_looks:
+            self._views += self._view_frame(clip) if self._is_new else []
+            return
+        if (done := self._indices.index(index)) % _LEAST_FRAMES == 0:
+            self._report_progress(done)
+        views = self._view_frame(clip)
+        self._views += views
+        self._is_new = bool(views) and not self._had_faces
+        self._had_faces = bool(views)
 
-    def _look_again(self) -> bool:
-        """If few frames had a face, add their neighbours, because a single view decides little."""
-        self._has_looked_again = True
-        frames = self._source.info.frames or 0
-        if len(self._with_faces) > _FEW_FACES * len(self._indices) or frames > _SPACING * _MOST_FRAMES:
-            return False
-        offset = frames // len(self._indices) // _LEAST_SPACING
-        neighbours = {index + step for index in self._with_faces for step in (-offset, offset)}
-        self._indices += sorted(neighbours - set(self._indices))
-        return True
-
-    def _report_progress(self) -> None:
-        if len(self._indices) >= _LEAST_FRAMES and self._done % _LEAST_FRAMES == 0:
+    def _report_progress(self, done: int) -> None:
+        if len(self._indices) >= _LEAST_FRAMES:
             _log.info(
                 "Surveying the people in %s: %d of %d frames",
                 self._source.info.path.name,
-                self._done,
+                done,
                 len(self._indices),
                 extra={"event": "survey"},
             )
@@ -137,4 +147,4 @@ class Surveyor:
             return []
         classes = self._tracker.parser(cv.merge(list(read_rgb(clip, parser_input_size(*canvas.size)))))
         matte = Matte(*matte_planes(classes))
-        return view_faces(people, SourceFrame.of(clip, canvas, matte, people), time_s)
+        return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte, people), time_s)

@@ -4,7 +4,7 @@ BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 
 (Ablavatski et al. 2020) place landmarks. Two more are used where they are installed. Face Landmarker follows
 closed lids, closed lips and lopsided mouths more closely. YuNet (Wu et al. 2023) searches a whole frame in
 one call, and also finds small faces and profiles. BlazePose (Bazarevsky et al. 2020) and MediaPipe's selfie
-segmenter outline bodies, and are optional too.
+segmenter outline bodies, and Intel's face-reidentification-retail-0095 embeds faces. They are optional too.
 Every image here is float32 RGB in 0..1, and every position is a fraction of its width and height.
 """
 
@@ -24,6 +24,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.machine.compiled_models import compile_cached
+from scenivid.weights.extras import EMBEDDING_GRAPH, EMBEDDING_WEIGHTS
 
 Array = NDArray[Any]
 
@@ -32,6 +33,7 @@ FACE_SIDE = 192
 MESH_SIDE = 192
 EYE_SIDE = 64
 BODY_SIDE = 256
+EMBEDDING_SIDE = 128
 _LANDMARKER_SIDE = 256
 
 YUNET_MULTIPLE = 32
@@ -41,7 +43,7 @@ _LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
 """Face Landmarker's mesh model in its archive."""
 _POSE = "pose_landmark_full"
 _SELFIE = "selfie_segmentation"
-_KEPT_NETWORKS = 7
+_KEPT_NETWORKS = 8
 """Compiled networks that outlast a run. These are those of one run, since each frame shape adds a YuNet."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
 """Centres of BlazeFace's anchors."""
@@ -62,6 +64,7 @@ class PeopleModels:
         """The path of each model that is installed."""
         self.has_yunet = "yunet" in self.files
         self.has_bodies = _POSE in self.files and _SELFIE in self.files
+        self.has_embedding = EMBEDDING_GRAPH.name in self.files and EMBEDDING_WEIGHTS.name in self.files
         self.mesh_side = _LANDMARKER_SIDE if "face-landmarker" in self.files else MESH_SIDE
         """The input size of the most accurate mesh model."""
         self._requests: dict[tuple[str, tuple[int, ...]], Any] = {}
@@ -118,6 +121,11 @@ class PeopleModels:
         contour, iris = self._run("iris", image)
         return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
 
+    def embed(self, image: Array) -> Array:
+        """The embedding of the aligned face in a square image, [256]."""
+        (embedding,) = self._run(EMBEDDING_GRAPH.name, image.transpose(2, 0, 1)[::-1] * 255)
+        return embedding.ravel()
+
     def pose(self, image: Array) -> tuple[Array, float, Array]:
         """The landmarks of the upright body in a square image, [39, 2], its score, and its mask, [h, w]."""
         points, score, logits, *_ = self._run(_POSE, image)
@@ -146,9 +154,9 @@ class PeopleModels:
         key = name, image.shape
         with self._locks[name]:
             if key not in self._requests:
-                self._requests[key] = _compile(
-                    self._core, self.files[name], image.shape
-                ).create_infer_request()
+                names = [name, EMBEDDING_WEIGHTS.name] if name == EMBEDDING_GRAPH.name else [name]
+                paths = tuple(self.files[one] for one in names)
+                self._requests[key] = _compile(self._core, paths, image.shape).create_infer_request()
             return list(self._requests[key].infer(image[None]).to_tuple())
 
 
@@ -162,19 +170,19 @@ def _sigmoid(logits: Array) -> Array:
 
 
 @lru_cache(_KEPT_NETWORKS)
-def _compile(core: Any, path: Path, shape: tuple[int, ...]) -> Any:
+def _compile(core: Any, paths: tuple[Path, ...], shape: tuple[int, ...]) -> Any:
     """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}
     with ExitStack() as stack:
 
         def read() -> Any:
-            if path.suffix != ".task":
-                model = core.read_model(path)
+            if paths[0].suffix != ".task":
+                model = core.read_model(*paths)
                 model.reshape([1, *shape])
                 return model
             # OpenVINO reads TFLite only from a file.
             folder = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
-            with zipfile.ZipFile(path) as archive:
+            with zipfile.ZipFile(paths[0]) as archive:
                 return core.read_model(archive.extract(_LANDMARKER_MEMBER, folder))
 
-        return compile_cached(read, settings, [path, Path(__file__)], shape)
+        return compile_cached(read, settings, [*paths, Path(__file__)], shape)

@@ -12,11 +12,13 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import Array
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
+from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse_head
+from scenivid.perception.faces.headwear import find_headwear
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
-from scenivid.perception.faces.roster import Appearance, KnownPerson, match_person
+from scenivid.perception.faces.roster import KnownPerson, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
@@ -30,6 +32,8 @@ _JUMP = 1.0
 """The `FaceTrack.surprise` from which a lost track may have been found on a neighbour."""
 _IN_DOUBT = 0.5
 """The `Accessories.doubt` from which a face is matched to the roster again."""
+_STEADY = 0.08
+"""The `FaceTrack.change` below which a face is sharp enough to prove that it is nobody known."""
 _NO_FRAME = Canvas(np.empty((0, 0), np.float32), np.empty((2, 0, 0), np.float32), RGB_MATRIX)
 """Replaces the frame of a head that waits to be drawn, since a canvas takes up to 100 MB."""
 
@@ -122,16 +126,15 @@ class PeopleTracker:
                 parts = exclude_faces(parts, track.face, (one.face for one in tracks if one.has_mesh))
             seen = carry_observation(before.faces.get(track.number), track, parts)
             heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
+            if track.number not in before.faces:
+                seen = replace(seen, headwear=find_headwear(self.parser, head))
             faces[track.number] = observe(self.models, seen, head, handover, now.elapsed_s, now.step)
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
             for number, one in faces.items()
         }
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
-        for index, one in enumerate(persons):
-            if one.track is not None:
-                taken = {other.role for other in persons if other is not one and not other.unseen_s}
-                persons[index] = self._examine(one, faces[one.track], heads[one.track], now, taken)
+        persons = self._examine(persons, faces, heads, now)
         return replace(
             now,
             persons=tuple(persons),
@@ -148,23 +151,73 @@ class PeopleTracker:
         return parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
 
     def _examine(
-        self, person: Person, seen: Observation, head: Head, now: People, taken: Collection[int | None]
+        self, persons: list[Person], faces: Mapping[int, Observation], heads: Mapping[int, Head], now: People
+    ) -> list[Person]:
+        """Decide who everybody is, and what they wear. The best match of the frame chooses first."""
+        persons = [one if one.track is None else _question(one, faces[one.track]) for one in persons]
+        tracked = {index: one.track for index, one in enumerate(persons) if one.track is not None}
+        fresh = {index for index, track in tracked.items() if _has_new_view(persons[index], faces[track])}
+        views = {
+            index: Appearance.read(self.models, heads[track], faces[track].visibility.mesh.on)
+            for index, track in tracked.items()
+            if self.roster
+            and index in fresh
+            and self._needs_matching(persons[index], faces[track], now.time_s)
+        }
+        order = list(views)
+        if len(order) > 1:
+            order.sort(key=lambda index: match_person(self.roster, views[index]).distance)
+        for index in order:
+            taken = {one.role for one in persons if one is not persons[index] and not one.unseen_s}
+            track = tracked[index]
+            person = self._match(persons[index], faces[track], heads[track], views[index], taken)
+            if views[index].embedding is not None:
+                person = replace(person, recognition=person.recognition.add_attempt(now.time_s))
+            persons[index] = person
+        for index, track in tracked.items():
+            known = persons[index].accessories
+            if index in fresh:
+                known = known.add_view(heads[track], faces[track].track.has_mesh, now.time_s)
+            known = known.decide(now.step, afresh=faces[track].replaced > 0)
+            persons[index] = replace(persons[index], accessories=known)
+        return persons
+
+    def _needs_matching(self, person: Person, seen: Observation, time_s: float) -> bool:
+        """A face is matched until it has a role, and embedded until the model has recognized it."""
+        if self.models.has_embedding and seen.visibility.mesh.on:
+            return bool(person.doubt) or person.recognition.is_due(time_s)
+        is_doubted = person.doubt or seen.replaced or person.accessories.doubt.max() > _IN_DOUBT
+        return bool(person.role is None or is_doubted)
+
+    def _match(
+        self, person: Person, seen: Observation, head: Head, view: Appearance, taken: Collection[int | None]
     ) -> Person:
-        """Decide who somebody is, given the roles of the other faces, and what they wear."""
-        has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
-        known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
-        role = person.role
-        if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
-            is_doubted = person.doubt or seen.replaced or known.doubt.max() > _IN_DOUBT
-            if self.roster and (role is None or is_doubted):
-                has_mesh = seen.visibility.mesh.on
-                match = match_person(self.roster, Appearance.read(head, has_mesh), taken, role)
-                is_clear = has_mesh and is_clear_view(head)
-                # A covered face may resemble nobody, and is still the same person's.
-                if match is not None or is_clear or person.doubt or role in taken:
-                    role = match
-                known = known.adopt(None if role is None else self.roster[role].accessories)
-                if role is not None and role == person.role:
-                    known = known.recognize()
-            known = known.add_view(head, seen.track.has_mesh, now.time_s)
-        return replace(person, role=role, accessories=known.decide(now.step, afresh=seen.replaced > 0))
+        """A person keeps their role unless the view proves that the track has passed to somebody else."""
+        match = match_person(self.roster, view, taken, person.role)
+        is_open = person.role is None or bool(person.doubt) or person.role in taken
+        # A covered or blurred face may resemble nobody, or the wrong person, and is still the same.
+        is_clear = seen.visibility.mesh.on and is_clear_view(head)
+        if view.embedding is not None:
+            is_stranger = match.person is None and bool(seen.replaced) and seen.track.change < _STEADY
+            is_proven = match.is_recognized or (is_clear and is_stranger)
+        else:
+            is_proven = is_clear and not self.models.has_embedding
+        role = match.person if is_open or is_proven else person.role
+        known = person.accessories.adopt(None if role is None else self.roster[role].accessories)
+        if role is not None and role == person.role:
+            known = known.recognize()
+        recognition = replace(person.recognition, is_certain=match.is_recognized)
+        return replace(person, role=role, accessories=known, recognition=recognition)
+
+
+def _question(person: Person, seen: Observation) -> Person:
+    """Doubt what is known about somebody whose face may have become another's."""
+    has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
+    known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
+    is_interrupted = person.doubt or seen.replaced or not seen.visibility.mesh.on
+    recognition = person.recognition.restart() if is_interrupted else person.recognition
+    return replace(person, accessories=known, recognition=recognition)
+
+
+def _has_new_view(person: Person, seen: Observation) -> bool:
+    return seen.is_seen and (seen.track.needs_parsing or not person.accessories.views.any())

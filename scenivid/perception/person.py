@@ -45,6 +45,9 @@ _MOST_DOUBT = 0.9
 """Time without a face over which the next one may come to be another person's, and the `doubt` after it."""
 _GONE = 0.02
 """The presence below which a person who has left is forgotten."""
+_RETRY_S = 0.1
+"""Time until an unrecognized face is embedded again, for each attempt so far."""
+_LONGEST_RETRY_S = 1.0
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,6 +71,27 @@ class HeadPlace:
         return float(np.linalg.norm((other.centre - self.centre) / self.unit))
 
 
+@dataclass(frozen=True)
+class Recognition:
+    """Whether a face still needs an embedding. It holds none, so a stored state doesn't either."""
+
+    is_certain: bool = False
+    attempts: int = 0
+    time_s: float = -math.inf
+    """The presentation time of the last attempt."""
+
+    def is_due(self, time_s: float) -> bool:
+        wait_s = min(_RETRY_S * self.attempts, _LONGEST_RETRY_S)
+        return not self.is_certain and abs(time_s - self.time_s) >= wait_s
+
+    def add_attempt(self, time_s: float) -> Recognition:
+        return replace(self, attempts=self.attempts + 1, time_s=time_s)
+
+    def restart(self) -> Recognition:
+        """Check the face again soon, after it was covered or has changed."""
+        return Recognition(attempts=min(self.attempts, 1), time_s=self.time_s)
+
+
 @dataclass(frozen=True, eq=False)
 class Person:
     """What is known about somebody whose face has been seen in this shot."""
@@ -86,13 +110,22 @@ class Person:
     """The share of their earlier views that this frame discounts, because it may show somebody else."""
     role: int | None = None
     """Their index among the people of the whole video; None unless they have been matched to one."""
+    recognition: Recognition = Recognition()
 
     def see(self, track: int, place: HeadPlace, replaced: float, elapsed_s: float) -> Person:
         """The person in a frame that shows their face. A transition has `replaced` a share of the shot."""
         doubt = _MOST_DOUBT * ramp(self.unseen_s, *_SOMEBODY_ELSE_S)
         # A new track may be a neighbour's. Those of a preview are new too, but nobody was out of sight.
         accessories = self.accessories.question(track != self.track and self.unseen_s > elapsed_s)
-        return Person(self.number, place, track, accessories, doubt=max(doubt, replaced), role=self.role)
+        return Person(
+            self.number,
+            place,
+            track,
+            accessories,
+            doubt=max(doubt, replaced),
+            role=self.role,
+            recognition=self.recognition.restart() if self.unseen_s else self.recognition,
+        )
 
     def move(self, motion: PlaneMotion | None, matte: Matte | None, elapsed_s: float) -> Person:
         """Follow a head without its face. At the border, it waits for as long as the body shows."""

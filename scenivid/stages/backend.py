@@ -1,4 +1,4 @@
-"""The array operations of the stages. They are the only code that exists for both the CPU and CUDA.
+"""The array operations of the stages. Each exists for the CPU and for CUDA.
 
 `plane_backend` passes single frames as planes on the host, and `tensor_backend` passes batches of tensors on
 a device. The stages own the state and make the decisions; a backend keeps nothing between calls.

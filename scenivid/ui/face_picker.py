@@ -8,8 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.anime.survey import Survey
+from scenivid.effects.layers import face_models
 from scenivid.engine.face_point import FacePoint, list_points
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
@@ -21,7 +24,8 @@ def describe_faces(
 ) -> list[dict[str, Any]]:
     """Describe the faces in a frame, from left to right, and which of `choices.face_points` mean each.
 
-    A point of `choices.character` in another shot means a face if both have the same role in `survey`.
+    A point of `choices.character` that is far away, or in another shot, means a face if both have the same
+    role in `survey`.
 
     Raises:
         CheckpointError: the face models are missing.
@@ -29,21 +33,32 @@ def describe_faces(
     """
     from scenivid.engine.face_paths import FaceSearch
 
-    reading = StylizeSettings("none", tone_map=choices.tone_map or "auto").reading
+    settings = RunSettings.of(
+        StylizeSettings(
+            "none", tone_map=choices.tone_map or "auto", face_recognition=choices.face_recognition or "on"
+        )
+    )
+    reading = settings.reading
     search = FaceSearch(source, time_s, reading)
     paths = {point: cache.face_path(source, FacePoint.parse(point), reading) for point in choices.face_points}
-    sightings = {point: path.at(time_s) for point, path in paths.items()}
+    sightings = {
+        point: path.at(time_s) if point in (choices.keep_face or ()) or path.is_near(time_s) else None
+        for point, path in paths.items()
+    }
+    models = face_models([], allow_face_models(settings))
+    assert models is not None  # the search has loaded them
+    parser = people_parser(True)
     elsewhere = {}
     for text in list_points(None, choices.character):
         if sightings[text] is None:
-            survey, elsewhere[text] = survey.include(paths[text].read_appearance(people_parser(True)))
+            survey, elsewhere[text] = survey.include(paths[text].read_appearance(models, parser))
     faces = []
     for number, place in sorted(search.places.items(), key=lambda item: item[1].x):
         point = FacePoint.rounded(place.x, place.y, time_s)
         chosen_by = [text for text, seen in sightings.items() if seen and seen.is_same_face(place)]
         kept_by = [text for text in chosen_by if text in (choices.keep_face or ())]
         if elsewhere:
-            role = match_person(survey.roster, search.read_appearance(number, people_parser(True)))
+            role = match_person(survey.roster, search.read_appearance(number, models, parser)).person
             chosen_by = [*(text for text, other in elsewhere.items() if other == role), *chosen_by]
         faces.append({**asdict(place), "point": str(point), "chosen_by": chosen_by, "kept_by": kept_by})
     return faces
@@ -52,7 +67,11 @@ def describe_faces(
 def reach_chosen_faces(
     source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, deadline: float
 ) -> bool:
-    """As `FacePath.reach`, for all faces that the settings point at."""
+    """As `FacePath.reach`, for the kept faces, and for the characters whose points are near."""
     points = list_points(settings.keep_face, settings.character) if settings.effects.faces else []
-    paths = (cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points)
-    return all(path.reach(time_s, deadline) for path in paths)
+    paths = {point: cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points}
+    return all(
+        path.reach(time_s, deadline)
+        for point, path in paths.items()
+        if point in (settings.keep_face or ()) or path.is_near(time_s)
+    )

@@ -19,6 +19,7 @@ from scenivid.effects.layers import face_models
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.model_files import allow_face_models
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
@@ -101,7 +102,9 @@ class LeadIn:
         self._surveyors: dict[Hashable, Surveyor] = {}
 
     def close(self) -> None:
-        """Close the source of an unfinished analysis. Its checkpoints stay."""
+        """Close the sources of an unfinished survey and analysis. What they have found stays."""
+        for surveyor in self._surveyors.values():
+            surveyor.close()
         if self._analysis is not None:
             self._analysis.close()
             self._analysis = None
@@ -139,9 +142,11 @@ class LeadIn:
         self, source: SourceFile, settings: StylizeSettings, deadline: float | None = inf
     ) -> Survey | None:
         """The people of the whole source, as a run casts them; None if they aren't known by the deadline."""
-        if source.still or not settings.effects.faces or (models := face_models([], daily=True)) is None:
+        if source.still or not settings.effects.faces:
             return Survey()
         request = self._request(source, settings)
+        if (models := face_models([], allow_face_models(request.settings), daily=True)) is None:
+            return Survey()
         parser = host_parser(request, plan_on_host(request))
         key = source.path, stat_digest(source.path), settings.reading, parser, *models.files
         if key not in self._surveyors:
@@ -149,6 +154,7 @@ class LeadIn:
                 reader.info = with_tone_map(reader.info, settings.reading.tone_map)
             if not can_survey(reader):
                 return Survey()
+            self.close()
             self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
             self._surveyors[key] = Surveyor(reader, request.settings, models, parser)
         surveyor = self._surveyors[key]

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from scenivid.errors import ConfigError
 from scenivid.weights.entry import PublishedWeights
-from scenivid.weights.extras import FACE_LANDMARKER, YUNET
+from scenivid.weights.extras import FACE_EMBEDDING, FACE_LANDMARKER, YUNET
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
@@ -119,7 +119,7 @@ SHINKAI = PublishedWeights(
 )
 CATALOGUE = (
     *(RAFT_LARGE, RAFT_SMALL, CLIP, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO, DEEPLAB, MASK2FORMER),
-    *(YUNET, FACE_LANDMARKER, STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
+    *(YUNET, FACE_LANDMARKER, *FACE_EMBEDDING, STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
 )
 GROUPS = {
     "vgg": (VGG19, VGG16),
@@ -127,6 +127,7 @@ GROUPS = {
     "raft": (RAFT_LARGE, RAFT_SMALL),
     "stylegan2": (STYLEGAN2_LHQ, STYLEGAN2_SHINKAI),
     "scenimefy": (SHINKAI,),
+    "face-embedding": FACE_EMBEDDING,
 }
 """Names that select several entries."""
 

@@ -32,4 +32,25 @@ YUNET = replace(
     url=f"https://huggingface.co/opencv/face_detection_yunet/resolve/main/{_YUNET_ON_GITHUB.file}",
     alternative=_YUNET_ON_GITHUB,
 )
-EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET)}
+_OPEN_MODEL_ZOO = "https://storage.openvinotoolkit.org/repositories/open_model_zoo/2023.0/models_bin/1"
+_REIDENTIFICATION = "face-reidentification-retail-0095"
+EMBEDDING_GRAPH = PublishedWeights(
+    "face-embedding-graph",
+    f"{_OPEN_MODEL_ZOO}/{_REIDENTIFICATION}/FP16/{_REIDENTIFICATION}.xml",
+    f"{_REIDENTIFICATION}.xml",
+    "ce53d2c9c08c0bd1c1660fb8a5b6d0e3e4ec19eb92f1036d2d83a85e83082dce",
+    licence="Apache-2.0, Intel",
+    commercial=True,
+    about=f"{_REIDENTIFICATION}: face recognition, which gives a person one character in all shots",
+)
+EMBEDDING_WEIGHTS = replace(
+    EMBEDDING_GRAPH,
+    name="face-embedding-weights",
+    url=f"{_OPEN_MODEL_ZOO}/{_REIDENTIFICATION}/FP16/{_REIDENTIFICATION}.bin",
+    file=f"{_REIDENTIFICATION}.bin",
+    sha256="241229ca3d206321868d46ce74a3c0b06c49cea58db7dc70b2e842ff287545d1",
+    about=f"The weights of {_REIDENTIFICATION}",
+)
+FACE_EMBEDDING = (EMBEDDING_GRAPH, EMBEDDING_WEIGHTS)
+"""OpenVINO stores a model as two files."""
+EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET, *FACE_EMBEDDING)}

@@ -121,8 +121,8 @@ FACES = Wheel(
     commercial=True,
     tags="cp312-cp312-manylinux_2_28_x86_64",
     sha256="956eb1ebc275c629e61b085b2cab89c3a5b9e93bad1bb107348d98dafb5a4bb5",
-    megabytes=40,
-    extras=("face-landmarker", "yunet"),
+    megabytes=43,
+    extras=tuple(EXTRAS),
     optional={
         "mediapipe/modules/pose_landmark/pose_landmark_full.tflite": (
             "e9a5c5cb17f736fafd4c2ec1da3b3d331d6edbe8a0d32395855aeb2cdfd64b9f"
@@ -284,7 +284,7 @@ def _fetch_extras(wheel: Wheel, retry: bool, is_announced: bool = False) -> None
     """
     if not (missing := _missing_extras(wheel)):
         return
-    from scenivid.weights.download import download_lock, fetch_published
+    from scenivid.weights.download import download_lock, fetch_published, host_of, reachable
 
     attempt = _attempt_file(wheel, "extras")
     # The lock makes the workers of a run agree. Where no attempt can be recorded, every run would wait.
@@ -292,6 +292,9 @@ def _fetch_extras(wheel: Wheel, retry: bool, is_announced: bool = False) -> None
         if not (retry or _is_due(wheel, "extras")):
             return
         attempt.touch()
+        reached = [extra for extra in missing if any(reachable(host_of(one)) for one in extra.sources)]
+        if reached and not is_announced:
+            _log.info("downloading optional face models, once: %s", ", ".join(one.name for one in reached))
         failures = {}
         for extra in missing:
             try:

@@ -11,7 +11,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import View, compose, warp_affine
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import FINE_GRID, Head, parser_view
-from scenivid.perception.faces.headwear import update_headwear
+from scenivid.perception.faces.headwear import find_headwear, update_headwear
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.matte import Matte
@@ -28,7 +28,11 @@ BLACK, BROWN, BLOND, ORANGE = (0.06, 0.06, 0.07), (0.36, 0.24, 0.16), (0.72, 0.6
 
 
 def observe(cap, hair, parsed=CAP, before=None):
-    """Add a view in which the parser finds a hat on `parsed`, and hair on the rest of the head."""
+    return update_headwear(before, view_head(cap, hair, parsed), None)
+
+
+def view_head(cap, hair, parsed):
+    """A view in which the parser finds a hat on `parsed`, and hair on the rest of the head."""
     image = np.full((*SIZE, 3), 0.5)
     image[CAP], image[LOCKS] = cap, hair
     clip = Clip(np.uint8(255 * image).transpose(2, 0, 1)[None].copy(), (Fraction(0),))
@@ -39,7 +43,7 @@ def observe(cap, hair, parsed=CAP, before=None):
     crop = View(compose(FACE.matrix, parser_view(48).matrix), (48, 48))
     parts = np.zeros((MOUTH + 1, *crop.size), np.float32)
     parts[HAT], parts[HAIR] = (warp_affine(one, crop.matrix, crop.size) for one in (hat, head - hat))
-    return update_headwear(before, Head(FACE, Canvas.of(clip), parts, FINE_GRID), None)
+    return Head(FACE, Canvas.of(clip), parts, FINE_GRID)
 
 
 def hair_at(headwear, *points):
@@ -84,3 +88,10 @@ def test_only_a_vivid_hat_extends_over_hair_of_its_colour(colour, stays):
 @pytest.mark.parametrize("parsed", [None, np.s_[40:60, 70:90]], ids=["bare", "a patch"])
 def test_a_head_without_a_whole_hat_keeps_all_its_hair(parsed):
     assert hair_at(observe(BROWN, BROWN, parsed), TOP, CROWN, TEMPLE) == [1, 1, 1]
+
+
+@pytest.mark.parametrize(("parsed", "stays"), [(None, 1), (np.s_[40:60, 70:90], 0)], ids=["bare", "a patch"])
+def test_a_photograph_gets_closer_views_of_a_suspected_hat(parsed, stays):
+    closer = view_head(ORANGE, BROWN, CAP).parts * 0.5
+    headwear = find_headwear(lambda rgb: closer, view_head(ORANGE, BROWN, parsed))
+    assert hair_at(headwear, CROWN, TEMPLE) == [stays, 1]

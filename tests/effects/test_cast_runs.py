@@ -1,6 +1,7 @@
 """A dialogue of two portraits, with the real models: each person is one character in all their shots."""
 
 import json
+import re
 from dataclasses import replace
 from fractions import Fraction
 
@@ -15,11 +16,14 @@ from scenivid.cli import main
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.face_point import parse_character
+from scenivid.perception.people import PeopleModels
 from scenivid.stages.persons.stage import FollowPersons
 from scenivid.stages.shots import SegmentLengths
 from scenivid.ui.choices import Choices
 from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.stills import StillRenderer
+from scenivid.weights import wheel
+from scenivid.weights.extras import FACE_EMBEDDING
 from scenivid.weights.wheel import FACES
 
 NO_MODELS = "needs the face models"
@@ -86,6 +90,37 @@ def test_listed_characters_can_be_passed_back_and_select_their_persons(dialogue,
     assert list(report.characters) == listed
     chosen = [drawn[0][shot * SHOT_FRAMES].choices for shot in range(4)]
     assert chosen[:2] == chosen[2:] and set(chosen) == {parse_character(one)[1] for one in listed}
+
+
+def test_one_note_says_how_to_get_the_face_embedding(dialogue, tmp_path, monkeypatch):
+    find_extras, missing = wheel.find_extras, [file.name for file in FACE_EMBEDDING]
+
+    def find_others(*arguments):
+        return {name: path for name, path in find_extras(*arguments).items() if name not in missing}
+
+    monkeypatch.setattr(wheel, "find_extras", find_others)
+    settings = replace(SETTINGS, duration=Fraction(1, RATE), overwrite=True)
+    for value, count in ("on", 1), ("off", 0):
+        report = stylize(dialogue, tmp_path / "out.mkv", replace(settings, face_recognition=value))
+        assert sum("weights fetch face-embedding" in note for note in report.notes) == count
+        assert len(report.characters) == 2
+
+
+@pytest.mark.skipif(FACE_EMBEDDING[0].name not in wheel.find_extras(FACES), reason=NO_MODELS)
+def test_embeddings_leave_no_trace_and_can_be_turned_off(dialogue, tmp_path, monkeypatch, capsys):
+    embed, embedded = PeopleModels.embed, []
+    monkeypatch.setattr(PeopleModels, "embed", lambda *arguments: embedded.append(1) or embed(*arguments))
+    words = ["stylize", str(dialogue), str(tmp_path / "out.mkv"), "--json", "--verbose", "--overwrite"]
+    with pytest.raises(SystemExit, match="0"):
+        main([*words, "--duration=0.1", "--face-recognition=off"])
+    assert not embedded
+    with pytest.raises(SystemExit, match="0"):
+        main(words)
+    surveyed_and_shots = 7 + 4
+    assert 0 < len(embedded) <= 2 * surveyed_and_shots  # each with its mirror image
+    assert sorted(path.name for path in tmp_path.rglob("*")) == ["in.mkv", "out.mkv"]
+    printed = capsys.readouterr()
+    assert not re.search(r"(-?\d\.\d+\D{1,8}){20}", printed.out + printed.err)
 
 
 def test_workers_and_resumed_runs_draw_the_same_cast(dialogue, tmp_path, monkeypatch):

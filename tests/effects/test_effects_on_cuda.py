@@ -46,6 +46,11 @@ def with_moon():
     return cv2.circle(CLEAR * np.float32(0.2), (220, 40), 7, (0.95, 0.95, 0.9), cv2.FILLED)
 
 
+def with_sun():
+    haze = np.where(IS_SKY[..., None], np.float32([0.98, 0.85, 0.65]), CLEAR)
+    return cv2.circle(haze, (200, 60), 14, (1.0, 0.98, 0.92), cv2.FILLED)
+
+
 def with_lake():
     return np.vstack([CLEAR[:130], 0.6 * CLEAR[:50]])
 
@@ -60,11 +65,12 @@ def image_sky(folder):
     [
         (with_title, lambda _: Sky("auto", above_hills, is_eager=True)),
         (with_moon, lambda _: Sky("night", above_hills)),
+        (with_sun, lambda _: Sky("auto", above_hills, is_eager=True)),
         (with_lake, lambda _: Sky("dusk", above_lake, variation=3)),
         (CLEAR.copy, image_sky),
         (with_moon, lambda _: Glow(1.0)),
     ],
-    ids=["title", "moon", "lake", "image", "glow"],
+    ids=["title", "moon", "sun", "lake", "image", "glow"],
 )
 def test_a_layer_draws_on_the_device_as_on_the_host(footage, create, monkeypatch, tmp_path):
     frame = as_clip(footage())

@@ -33,10 +33,10 @@ def yunet(image):
 
 
 def load(monkeypatch, extras=(), **networks):
-    def compile_network(core, path, shape):
+    def compile_network(core, paths, shape):
         def infer(image):
             assert image.shape == (1, *shape)
-            return SimpleNamespace(to_tuple=lambda: networks[path.stem](image))
+            return SimpleNamespace(to_tuple=lambda: networks[paths[0].stem](image))
 
         return SimpleNamespace(create_infer_request=lambda: SimpleNamespace(infer=infer))
 

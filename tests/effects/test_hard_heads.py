@@ -405,6 +405,25 @@ def test_face_paint_and_lipstick_stay(rig, studio, colour):
     assert abs(painted - plain)[112, 68].max() < 0.02
 
 
+@pytest.mark.parametrize(("choice", "is_blue"), [("design=soft", True), ("lips=none", False)])
+def test_the_user_removes_lipstick(rig, studio, choice, is_blue):
+    def paint(image):
+        image[abs(image / 255 - np.multiply(Actor.skin, (0.9, 0.65, 0.7))).max(2) < 0.05] = 60, 90, 200
+        return image
+
+    rig(studio.scene(LARGE))
+    painted = FaceRig(lambda _: rig.people.faces[0].parts, studio)
+    painted.choices = CharacterChoices.parse(choice)
+    lips = around(draw(painted, studio.scene(LARGE, retouch=paint)), LARGE.face.points[14], 4)
+    assert (lips[..., 2] > lips[..., 0] + 0.1).any() == is_blue
+
+
+def test_the_user_chooses_lipstick(rig, studio):
+    rig.choices = CharacterChoices.parse("lips=#2040D0")
+    lips = around(draw(rig, studio.scene(LARGE)), LARGE.face.points[14], 4)
+    assert (lips[..., 2] > lips[..., 0] + 0.1).any()
+
+
 def test_coloured_light_on_a_cheek_is_no_face_paint(rig, studio):
     def light(image):
         y, x = np.indices(image.shape[:2])

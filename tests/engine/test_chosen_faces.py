@@ -20,7 +20,8 @@ from scenivid.engine.stream import FrameStylizer
 from scenivid.engine.surveyor import Surveyor
 from scenivid.errors import ConfigError
 from scenivid.perception.faces import identity
-from scenivid.perception.faces.roster import Appearance, match_person
+from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.perception.person import HeadPlace, Person
 from scenivid.stages.shots import SegmentLengths
@@ -37,7 +38,7 @@ class Disc:
     def __init__(self, colour, centre):
         self.colour, self.number = colour, 2 * round(centre[0] / 40) + colour
         self.face = SimpleNamespace(centre=centre, unit=5, look=np.eye(3)[[colour]])
-        self.appearance = Appearance(None, np.zeros((3, 2, 4)), np.zeros(3), tone=10.0 * colour)
+        self.appearance = Appearance(np.full((3, 2), 3.0 * colour), np.zeros((3, 2, 3)), 0.0)
 
 
 def find_discs(canvas):
@@ -86,13 +87,13 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
                 Person(
                     one.colour,
                     HeadPlace.of(one.face, canvas.size),
-                    role=match_person(tracker.roster, one.appearance),
+                    role=match_person(tracker.roster, one.appearance).person,
                 )
                 for one in discs
             )
         )
 
-    def read_appearance(search, number, parser):
+    def read_appearance(search, number, models, parser):
         return next(one.appearance for one in search._tracks if one.number == number)
 
     def draw(faces, scene):
@@ -108,7 +109,7 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
         return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
     monkeypatch.setattr(PeopleTracker, "track", track)
-    models = SimpleNamespace(has_bodies=False)
+    models = SimpleNamespace(has_bodies=False, has_embedding=False)
     for module in "build", "face_paths":
         monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_, **__: models)
     for module in identity, face_paths:
@@ -228,6 +229,24 @@ def test_a_job_is_surveyed_once_and_an_excerpt_in_the_same_frames(
     assert surveyed[6:] == surveyed[:6]
 
 
+def test_a_distant_point_is_matched_without_tracking_the_frames_between(drawn, chosen, monkeypatch):
+    searched = []
+    monkeypatch.setattr(face_paths, "_NEAR_S", 0.5)
+    monkeypatch.setattr(
+        face_paths, "search_frame", lambda models, canvas, frames: searched.append(1) or find_discs(canvas)
+    )
+    drawn(character="65%,25%@1.4:design=sharp", start=Fraction(4, 10), duration=Fraction(1, 10))
+    assert (chosen[4, RED].design, chosen[4, GREEN].design) == ("sharp", None)
+    assert len(searched) == 1
+
+
+def test_the_counter_of_the_survey_reaches_its_end(drawn, tmp_path, caplog):
+    write_clip(tmp_path / "in.mkv", (), 30)
+    with caplog.at_level("INFO", "scenivid.engine.surveyor"):
+        drawn(duration=Fraction(1, 10))
+    assert [one for one in caplog.messages if "Surveying" in one][-1].endswith("8 of 8 frames")
+
+
 def test_real_faces_and_single_frames_need_no_survey(drawn, surveyed, tmp_path):
     drawn(faces="keep", glow=0.5)
     write_clip(tmp_path / "in.mkv", frames=1)
@@ -246,11 +265,23 @@ def test_a_character_is_parsed_whatever_its_case_and_spaces():
     assert str(choices) == "skin=#FF0033,hair=#000000,design=soft"
 
 
+@pytest.mark.parametrize("word", ["blonde", "Blond", "brunette", "ginger", "strawberry-blonde", "auburn"])
+def test_the_usual_words_for_hair_are_warm_colours(word):
+    red, green, blue = CharacterChoices.parse(f"hair={word}").hair
+    assert red > green > blue
+
+
+@pytest.mark.parametrize("text", ["lips=none", "lips=#C02040"])
+def test_lips_survive_being_printed(text):
+    assert str(CharacterChoices.parse(text)) == text
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [
         ("skin=brownish", "skin must be a colour as #RRGGBB"),
-        ("lips=#000000", "unknown key 'lips'; known keys: skin, hair, eyes, design"),
+        ("lips=matte", "lips must be a colour as .*, or none"),
+        ("nose=#000000", "unknown key 'nose'; known keys: skin, hair, eyes, design"),
         ("design=big", "design must be one of soft"),
         ("design=soft,design=sharp", "twice"),
         ("40%,30%@1:05", "expected choices"),

@@ -1,5 +1,6 @@
-"""Grouping views into people, and matching a face to them. Appearances are points on a line."""
+"""Grouping views into people, and matching a face to them. Colours are points on a line."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -10,70 +11,89 @@ from scenivid.anime.survey import _drop_obscured, _follow_heads
 from scenivid.perception import people_tracker
 from scenivid.perception.faces import traits
 from scenivid.perception.faces.accessories import Accessories
-from scenivid.perception.faces.roster import Appearance, KnownPerson, group_views, match_person
-from scenivid.perception.person import HeadPlace, Person
+from scenivid.perception.faces.appearance import CUES, Appearance
+from scenivid.perception.faces.roster import KnownPerson, group_views, match_person
+from scenivid.perception.person import HeadPlace, Person, Recognition
+
+SCALES = np.array(list(CUES.values()))
 
 
-def at(place, pose=0.0):
-    """Two of these are as far apart as their places, plus their poses."""
-    return Appearance(np.zeros((4, 3)), np.zeros((3, 2, 4)), np.array([pose, 0, 0]), tone=place)
+def at(place, face=None, clarity=1.0):
+    """Two of these are as far apart as their places, plus 1/16. Embeddings are at `face` degrees."""
+    cues = place * SCALES * 8 / 7
+    embedding = (
+        None if face is None else clarity * np.array([np.cos(np.radians(face)), np.sin(np.radians(face))])
+    )
+    levels = np.broadcast_to(cues[:3, None], (3, 2))
+    return Appearance(levels, np.broadcast_to(cues[3:6, None, None], (3, 2, 3)), cues[6], None, embedding)
 
 
-def roster(*places):
-    return [KnownPerson((at(place),)) for place in places]
+def roster(*views):
+    return [KnownPerson((view,)) for view in views]
 
 
 @pytest.mark.parametrize(
-    ("places", "frames", "groups"),
+    ("views", "frames", "groups"),
     [
-        ([0, 3, 0.2, 3.3], range(4), [[0, 2], [1, 3]]),
-        ([0, 0.7, 1.4, 2.1], range(4), [[0, 1, 2, 3]]),
-        ([0, 0.15, 1.0, 1.15], range(4), [[0, 1], [2, 3]]),
-        ([0, 0.05, 0.85, 0.9], range(4), [[0, 1, 2, 3]]),
-        ([0, 0.1, 1.02], range(3), [[0, 1, 2]]),
-        ([0, 0.2, 0.01, 0.21], [0, 0, 1, 1], [[0, 2], [1, 3]]),
+        ([at(0), at(1), at(0.1), at(1.1)], range(4), [[0, 2], [1, 3]]),
+        ([at(0), at(0.25), at(0.5), at(0.75)], range(4), [[0, 1, 2, 3]]),
+        ([at(0, 0), at(2, 30), at(4, 10)], range(3), [[0, 1, 2]]),
+        ([at(0, 0), at(0, 90), at(0, 5), at(0, 85)], range(4), [[0, 2], [1, 3]]),
+        ([at(0, 0), at(2, 90), at(0.2), at(2.2), at(4)], range(5), [[0, 2], [1, 3], [4]]),
+        ([at(0, 0), at(0, 5), at(0.1, 90, clarity=0.1)], range(3), [[0, 1, 2]]),
+        ([at(0, 0), at(0, 20), at(0, 1), at(0, 21)], [0, 0, 1, 1], [[0, 2], [1, 3]]),
     ],
-    ids=[
-        "strangers",
-        "a slow turn",
-        "steady lookalikes",
-        "two steady shots",
-        "a covered face",
-        "twins in one frame",
-    ],
+    ids=["strangers", "a slow turn", "three outfits", "one uniform", "profiles", "sunglasses", "twins"],
 )
-def test_views_are_grouped_into_people(places, frames, groups):
-    assert group_views([at(place) for place in places], frames) == groups
+def test_views_are_grouped_into_people(views, frames, groups):
+    assert group_views(views, frames) == groups
 
 
-@pytest.mark.parametrize(("turn", "people"), [(0.3, 2), (0.5, 1)])
-def test_groups_whose_own_views_vary_are_joined_across_a_wider_gap(turn, people):
-    views = [at(place, pose) for place in (0, 0.82) for pose in (0, turn)]
-    assert len(group_views(views, range(4))) == people
+def test_a_profile_does_not_join_two_people_who_dress_alike():
+    views = [at(0, 0), at(0, 5), at(0.2, 90), at(0.2, 85), at(0.08)]
+    assert group_views(views, range(5)) == [[0, 1, 4], [2, 3]]
+
+
+def test_a_face_is_recognized_whatever_its_colours():
+    people = roster(at(0, 0), at(3, 90))
+    match = match_person(people, at(3, 10))
+    assert (match.person, match.is_recognized) == (0, True)
+    assert match_person(people, at(0, -90)).person is None
 
 
 def test_a_doubtful_face_is_matched_to_nobody():
-    people = roster(0, 1.5)
-    assert [match_person(people, at(place)) for place in (0.2, 0.75, 1.2, 3)] == [0, None, 1, None]
-    assert match_person([], at(0)) is None
+    people = roster(at(0), at(0.5))
+    assert [match_person(people, at(place)).person for place in (0.1, 0.25, 0.4, 2)] == [0, None, 1, None]
+    assert match_person([], at(0)).person is None
 
 
 def test_two_faces_of_a_frame_are_not_one_person():
-    assert match_person(roster(0, 3), at(0.1), taken={0}) is None
+    assert match_person(roster(at(0, 0), at(3, 90)), at(0, 0), taken={0}).person is None
 
 
 def test_a_face_keeps_its_person_until_it_is_clearly_another():
-    assert [match_person(roster(0, 1.5), at(place), current=0) for place in (-1.4, -1.2, 0.8, 1.4)] == [
-        None,
-        0,
-        0,
-        1,
-    ]
+    people = roster(at(0), at(0.5))
+    assert [match_person(people, at(place), current=0).person for place in (-0.6, 0.27, 0.45)] == [None, 0, 1]
 
 
-def test_a_region_that_does_not_show_neither_proves_nor_forbids_a_match():
-    hidden = Appearance(None, np.full((3, 2, 4), np.nan), np.zeros(3), tone=0.0)
-    assert 0.3 < hidden.distance(at(0)) < 0.8
+def test_missing_hues_do_not_count_as_agreement():
+    grey, other = (replace(at(place), hues=np.full((3, 2, 3), np.nan)) for place in (0, 0.3))
+    assert grey.distance(other) > at(0).distance(at(0.3))
+    assert group_views([grey, grey, other], range(3)) == [[0, 1], [2]]
+
+
+def test_an_embedding_is_never_printed():
+    assert "0.123" not in repr(KnownPerson((replace(at(0), embedding=np.full(4, 0.123)),)))
+
+
+def test_a_face_is_embedded_less_and_less_often_and_not_once_it_is_recognized():
+    recognition, attempts = Recognition(), []
+    for time_s in np.arange(0, 10, 1 / 30):
+        if recognition.is_due(time_s):
+            recognition = recognition.add_attempt(time_s)
+            attempts.append(time_s)
+    assert attempts[1] < 0.2 and len(attempts) < 20
+    assert not replace(recognition, is_certain=True).is_due(20)
 
 
 def view(beard=0.0, glasses=0.0):
@@ -95,9 +115,9 @@ def test_known_glasses_begin_a_shot_but_do_not_overrule_its_views():
 
 
 def test_a_pair_of_views_can_be_given_a_longer_reach():
-    views = [at(0), at(1.3), at(3)]
-    assert group_views(views, range(3), {(0, 1): 1.5, (1, 2): 1.5}) == [[0, 1], [2]]
-    assert group_views(views, [0, 0, 1], {(0, 1): 1.5}) == [[0], [1], [2]]
+    views = [at(0), at(0.4), at(1)]
+    assert group_views(views, range(3), {(0, 1): 0.5, (1, 2): 0.5}) == [[0, 1], [2]]
+    assert group_views(views, [0, 0, 1], {(0, 1): 0.5}) == [[0], [1], [2]]
 
 
 @pytest.mark.parametrize(("glasses", "tint_doubt"), [(0.95, 0), (0.0, 1)])
@@ -113,7 +133,7 @@ ROOM = np.random.default_rng(0).random((3, 18, 32))
     ("changes", "reach", "faded"),
     [
         ({}, None, set()),
-        ({"quality": 0.0}, 1.5, set()),
+        ({"quality": 0.0}, 0.5, set()),
         ({"quality": 0.0, "setting": ROOM[:, ::-1]}, None, set()),
         ({"quality": 0.0, "place": HeadPlace(np.array([0.9, 0.5]), np.full(2, 0.05))}, None, set()),
         ({"setting": 0.3 * ROOM}, np.inf, {1}),
@@ -143,15 +163,29 @@ def test_an_unclear_head_in_somebodys_place_is_no_second_person(quality, time_s,
 
 
 @pytest.mark.parametrize(
-    ("place", "clarity", "doubt", "role"),
-    [(9, 0.2, 0, 0), (9, 1, 0, None), (9, 0.2, 0.9, None), (3, 0.2, 0, 1)],
-    ids=["behind a hand", "a stranger", "after an absence", "another known person"],
+    ("face", "has_model", "clarity", "doubt", "role"),
+    [
+        (at(3), True, 1, 0, 0),
+        (at(3, 75, clarity=0.3), True, 0.2, 0, 1),
+        (at(3, -70, clarity=0.3), True, 0.2, 0, 0),
+        (at(0, -90), True, 1, 0, None),
+        (at(3), False, 0.2, 0, 0),
+        (at(3), False, 1, 0, 1),
+        (at(9), False, 0.2, 0.9, None),
+    ],
+    ids=[
+        "a profile in another's colours",
+        "another known face",
+        "behind a hand",
+        "a stranger",
+        "covered, without the model",
+        "clear, without the model",
+        "after an absence",
+    ],
 )
-def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, place, clarity, doubt, role):
-    monkeypatch.setattr(Appearance, "read", lambda *_: at(place))
-    monkeypatch.setattr(Accessories, "add_view", lambda known, *_: known)
+def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, face, has_model, clarity, doubt, role):
     monkeypatch.setattr(traits, "rate_view", lambda _: clarity)
-    tracker = people_tracker.PeopleTracker(None, None, roster(0, 3))
-    seen = Mock(replaced=0.5, track=Mock(slip=None))
-    person = Person(0, None, doubt=doubt, role=0)
-    assert tracker._examine(person, seen, None, people_tracker.People(), ()).role == role
+    people = roster(at(0, 0), at(3, 90)) if has_model else roster(at(0), at(3))
+    tracker = people_tracker.PeopleTracker(SimpleNamespace(has_embedding=has_model), None, people)
+    seen = Mock(replaced=0.5, track=Mock(change=0))
+    assert tracker._match(Person(0, None, doubt=doubt, role=0), seen, None, face, ()).role == role

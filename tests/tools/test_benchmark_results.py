@@ -24,7 +24,7 @@ def test_the_page_shows_every_section_and_stored_sections_are_complete():
     assert all(f"<!-- generated: {name} -->" in text for name in results.SECTION_FRAMES)
     assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
     stored = results.completed(results.load(results.RESULTS))
-    assert {name: one.frames for name, one in stored.items()} == results.SECTION_FRAMES | {results.CUTS: 25}
+    assert {name: one.frames for name, one in stored.items()} == results.SECTION_FRAMES | {results.CUTS: None}
 
 
 def clip_row(stable, **figures):
@@ -43,11 +43,8 @@ TIMING = {style: {"fps": [5], "MB": [500], "CPU / before": [777]} for style in r
 
 
 def test_the_headline_has_the_medians_with_and_without_deflickering():
-    text = render(
-        "headline", clips=measured(CLIPS), timing=measured(TIMING), cuts=measured({"anime": {"Median": [2]}})
-    )
+    text = render("headline", clips=measured(CLIPS), timing=measured(TIMING))
     assert "| `anime`, every frame drawn | The same without deflickering |\n" in text
-    assert "| Change of the skin across cuts | 2.0 | – | – | – |" in text
     assert "| Popping / source | 3.00 | – | – | 6.00 |" in text
     assert "| E_warp / source | 7.00 | – | – | 14.00 |" in text
     assert "| Stable clips | 2 of 3 | – | – | 0 of 3 |" in text

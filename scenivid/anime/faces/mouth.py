@@ -15,7 +15,6 @@ from scenivid.imaging.geometry import Array, curve, ellipse, lerp, profile
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
-from scenivid.perception.faces.traits import PLAIN_TRAITS
 from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 # Shape.
@@ -41,9 +40,6 @@ _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a cor
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
 # Paint.
-_LIPSTICK = (1.65, 2.0)  # a ramp of the lips' red divided by their green
-_WITH_LASHES = 0.45  # added to that if the eyes are made up too
-_BOLD_LIPSTICK = (0.5, 0.8)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
 _UNMIXING = 0.9  # the saturation that lipstick gains, since blur has mixed skin into narrow lips
 _LIP_COVER = (0.4, 0.75)  # the opacity of thin bare lips and of full ones
 _DARK_SKIN = (0.55, 0.35)  # a ramp of the skin's luma over which lips become opaque, or they wouldn't show
@@ -93,10 +89,11 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
 
 def _mix_lips(character: Character, palette: FacePalette, dark: float, full: float) -> tuple[Array, float]:
     """The paint of the lower lip, RGB, and 1 for lipstick. `dark` skin and `full` lips count as 1."""
+    chosen = character.choices.lips
+    if chosen is not None and chosen != "none":
+        return palette.white * chosen, 1.0
     filmed = character.traits.lips
-    redness = ramp(filmed[0] / filmed[1] + _WITH_LASHES * character.traits.lashes, *_LIPSTICK)
-    boldness = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
-    lipstick = max(redness, boldness) * (1 - character.attire.beard)
+    lipstick = 0.0 if chosen else character.traits.lipstick * (1 - character.attire.beard)
     unmixed = filmed * (filmed / filmed.max()) ** (_UNMIXING * (1 - full))
     natural = filmed.clip(*lerp(_LIGHT_LIPS, _DARK_LIPS, dark))
     return palette.of(lerp(natural, unmixed, lipstick)), lipstick

@@ -29,6 +29,7 @@ from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser
 from scenivid.perception.people import PeopleModels
 from scenivid.pixels import Bitmap
+from scenivid.weights.extras import FACE_LANDMARKER, YUNET
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
 _METHOD_VERSION = 4
@@ -73,7 +74,8 @@ def identify_face_models() -> str | None:
     """Return a digest of the method and the installed face models, or None. Nothing is downloaded."""
     if find_spec("openvino") is None or not is_intact(FACES):
         return None
-    identity = _METHOD_VERSION, FACES.package, sorted(find_extras(FACES)), file_digest(people_parser.WEIGHTS)
+    extras = find_extras(FACES, (FACE_LANDMARKER.name, YUNET.name))
+    identity = _METHOD_VERSION, FACES.package, sorted(extras), file_digest(people_parser.WEIGHTS)
     return hashlib.sha256(repr(identity).encode()).hexdigest()[:8]
 
 

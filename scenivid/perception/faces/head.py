@@ -172,10 +172,14 @@ class Head:
         vars(head).update(vars(self), parts=parts)  # no cached plane depends on that class
         return head
 
+    def read(self, view: View, border: int = cv2.BORDER_REPLICATE) -> Array:
+        """The frame on a grid that is given in head coordinates, RGB."""
+        return View(compose(self.face.matrix, view.matrix), view.size).read(self.frame, border)
+
     @cached_property
     def source(self) -> Array:
         """The frame on the grid, RGB."""
-        return View(compose(self.face.matrix, self.grid.view.matrix), self.grid.view.size).read(self.frame)
+        return self.read(self.grid.view)
 
     def at(self, image: Array, points: Array) -> Array:
         """An image of the grid at points in head coordinates."""

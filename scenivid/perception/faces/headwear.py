@@ -1,21 +1,25 @@
 """Where a head is covered by a hat or a headscarf. Lengths are in head units.
 
 In many views, the parser takes a dark cap, or a scarf that the frame cuts off, for hair. So a hat is
-remembered with its colours, and whatever still has those colours there remains a hat.
+remembered with its colours, and whatever still has those colours there remains a hat. A photograph, or a
+shot's first frame, has no earlier views, so it gets two closer ones instead.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
+import cv2
 import numpy as np
 
 from scenivid.imaging.colour import OPPONENTS
 from scenivid.imaging.filters import blur_within, gaussian_blur
-from scenivid.imaging.geometry import Array, View, compose, lerp
+from scenivid.imaging.geometry import Array, View, lerp
+from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.head import Head, parser_view, regrid
-from scenivid.perception.people_parser import HAIR, HAT
+from scenivid.imaging.resampling import resize
+from scenivid.perception.faces.head import Head, brighten, parser_view, regrid
+from scenivid.perception.people_parser import HAIR, HAT, Parser
 
 _PIXELS = 8
 """For each head unit."""
@@ -25,8 +29,12 @@ _POSSIBLE = (0.2, 0.45)
 """A ramp of the parser's probability. It seldom gives that much to hair, even beside a hat."""
 _LIKELY = (0.4, 0.8)
 """The same over which a pixel is remembered."""
-_LARGE = (1.8, 2.8)
-"""A ramp of the hat's area within the crop. A smaller one is an error, as beside headphones."""
+_LARGE = (0.3, 0.47)
+"""A ramp of the hat's share of what covers the head. A smaller one is an error, as beside headphones."""
+_SCALP = 6.0
+"""The area of that, at most, so that long hair doesn't count."""
+_CLOSER_SIDE = 288
+"""The parser's input size for the closer views, in which a cloth's pattern and folds show."""
 _KEPT = 0.995
 """The share of the memory that outlasts a view, so that a mistake ends."""
 _PATTERN_SIGMA = 0.22
@@ -56,15 +64,32 @@ class Headwear:
     """1 where the parser has seen one, and its log colours multiplied by that, [4, h, w]."""
 
 
+def find_headwear(parser: Parser, head: Head) -> Headwear | None:
+    """Examine a head that has no earlier views. A bare one has None."""
+    hat = head.parts[HAT]
+    if hat.max() > _POSSIBLE[0]:
+        crop = parser_view(_CLOSER_SIDE)
+        # A repeated border would look like strands of hair.
+        rgb = brighten(head.read(crop, cv2.BORDER_CONSTANT))
+        views = parser(rgb)[HAT], parser(cv.flip(rgb, 1))[HAT, :, ::-1]
+        hat = np.maximum(hat, resize(np.maximum(*views), hat.shape))
+        hat /= hat.max()  # the parser seldom suspects a hat on a bare head
+    return _add_view(None, head, hat, None)
+
+
 def update_headwear(before: Headwear | None, head: Head, slip: Array | None) -> Headwear | None:
-    """Add a view that was just parsed or placed. `slip` is that of the `FaceTrack`. A bare head has None."""
-    crop = parser_view(head.parts.shape[1])
-    trust = ramp(ramp(head.parts[HAT], *_POSSIBLE).sum() * crop.scale**2, *_LARGE)
+    """Add a view that was just parsed or placed. `slip` is that of the `FaceTrack`."""
+    return _add_view(before, head, head.parts[HAT], slip)
+
+
+def _add_view(before: Headwear | None, head: Head, hat: Array, slip: Array | None) -> Headwear | None:
+    crop = parser_view(len(hat))
+    covering = min(float(np.maximum(hat, head.parts[HAT] + head.parts[HAIR]).sum()), _SCALP / crop.scale**2)
+    trust = ramp(ramp(hat, *_POSSIBLE).sum() / (covering + 1e-6), *_LARGE)
     if before is None and not trust:
         return None
-    hat, hair = (regrid(head.parts[part], crop, HEADWEAR_VIEW, np.eye(2, 3)) for part in (HAT, HAIR))
-    rgb = View(compose(head.face.matrix, HEADWEAR_VIEW.matrix), HEADWEAR_VIEW.size).read(head.frame)
-    logs = np.einsum("oc,hwc->ohw", OPPONENTS, np.log(rgb + _FLARE))
+    hat, hair = (regrid(plane, crop, HEADWEAR_VIEW, np.eye(2, 3)) for plane in (hat, head.parts[HAIR]))
+    logs = np.einsum("oc,hwc->ohw", OPPONENTS, np.log(head.read(HEADWEAR_VIEW) + _FLARE))
     colours = np.array([blur_within(one, hat + hair + 1e-2, _PATTERN_SIGMA * _PIXELS) for one in logs])
     seen = np.zeros((4, *hat.shape), np.float32)
     if before is not None:

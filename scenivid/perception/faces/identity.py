@@ -88,6 +88,10 @@ class ChosenFace:
     track: FaceTrack
     """The latest in which the person was seen."""
     appearance: Array
+    is_replaced: bool = False
+    """Whether the face has changed abruptly and not changed back: it is covered, or is another's."""
+    _previous: Array | None = None
+    """Its appearance in the previous frame, or before that change; None if it had no landmarks."""
     _others: dict[int, Array] = field(default_factory=dict)
     """The appearances of other people, by the number that their track had when they were apart."""
 
@@ -100,11 +104,13 @@ class ChosenFace:
         others = [track for track, look in seen.items() if self._is_other(track, look, changes[track])]
         candidates = [one for one in seen if one not in others and self._may_be(one, changes[one])]
         found = min(candidates, key=lambda one: (one.number != self.track.number, changes[one]), default=None)
+        is_clear = found is not None and not any(_is_near(one, found) for one in tracks if one is not found)
+        self._compare_with_previous(seen[found] if found and found.has_mesh and is_clear else None)
         if found is not None:
             self.track = found
             apart = {one.number: look for one, look in seen.items() if not _is_near(one, found)}
             present = {one.number for one in tracks} - {found.number}
-            if len(apart) == len(seen) - 1:  # no other face can cover it
+            if len(apart) == len(seen) - 1 and not self.is_replaced:  # no other face can cover it
                 self._others = {number: look for number, look in self._others.items() if number in present}
                 if found.has_mesh:
                     self.appearance = _remember(self.appearance, seen[found], elapsed_s)
@@ -114,6 +120,13 @@ class ChosenFace:
     def has_changed(self, source: Canvas) -> bool:
         """Whether `track`, found in this frame, seems to show another person by now."""
         return pattern_change(read_appearance(self.track.face, source), self.appearance) > OTHER_PERSON
+
+    def _compare_with_previous(self, look: Array | None) -> None:
+        """`look` is None unless the face has landmarks, and no other head is near enough to cover it."""
+        if look is not None and self._previous is not None:
+            self.is_replaced = pattern_change(self._previous, look) > OTHER_PERSON
+        if not self.is_replaced:
+            self._previous = look
 
     def _is_other(self, track: FaceTrack, look: Array, change: float) -> bool:
         if track.number == self.track.number and not (track.has_mesh and change > OTHER_PERSON):

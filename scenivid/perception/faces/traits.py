@@ -47,6 +47,9 @@ _REDDEST = 0.3  # the share of those that is averaged; the others may be skin or
 _LIPS_YAWS = (0.3, 0.8)
 _LIPS_IN_VIEW = (1.0, 0.4)  # the share of their points that shows at each of those
 _NOT_RED = 0.7  # the ratio of red to green below which lips are painted blue or green
+_LIPSTICK = (1.65, 2.0)  # the lips' red divided by their green
+_WITH_LASHES = 0.45  # added to that if the eyes are made up too
+_BOLD_LIPSTICK = (0.5, 0.8)  # the difference from plain lips in log RGB; it keeps any colour
 _LIP_EDGES = [[37, 39, 40, 185], [267, 269, 270, 409]]
 _NOSE_BASES = [[97, 98, 203, 206], [326, 327, 423, 426]]
 _ABOVE_LIP = np.linspace(0.15, 0.85, 8)[:, None, None, None]  # samples from the first of those to the second
@@ -123,6 +126,8 @@ class FaceTraits:
     """The number of good frames that were averaged."""
     thin_moustache: float = 0.0
     """How clearly a line of sparse hair shows on the upper lip, 0..1. `Accessories` misses those."""
+    lipstick: float = 0.0
+    """How clearly `lips` is its colour, 0..1."""
 
 
 PLAIN_TRAITS = FaceTraits(
@@ -195,12 +200,14 @@ def _measure(head: Head) -> FaceTraits:
     furrows *= ramp(head.probability(FACE, mesh[[*_FOREHEAD, 10]]).min(), *_BARE)
     signs = folds, furrows, face.lip_thickness, face.drop([2], [0]), face.eye_widths.mean()
     wrinkled = ramp(folds * (1 - face.smile) + furrows, *_WRINKLED)
+    # Deep-set eyes under heavy brows are dark too.
+    lashes *= ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS)
+    lips = _lips(head)
     return FaceTraits(
         eye_opening=float(face.openings.max()),
         eye_tilt=face.drop([33, 263], [133, 362]) / float(face.eye_widths.mean()),
         eye_apex=float(np.average(_ALONG_LID, weights=heights)),
-        # Deep-set eyes under heavy brows are dark too.
-        lashes=lashes * ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS),
+        lashes=lashes,
         crease=crease,
         eye_shadow=eye_shadow * resolved,
         lids=lid_colour,
@@ -209,13 +216,14 @@ def _measure(head: Head) -> FaceTraits:
         brow_thickness=thickness,
         brow_height=face.brow_height,
         whiskers=whiskers,
-        lips=_lips(head),
+        lips=lips,
         age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * wrinkled * resolved,
         square_jaw=ramp(
             np.ptp(face.frontal[[172, 397], 0]) / np.ptp(face.frontal[[234, 454], 0]), *_SQUARE_JAW
         ),
         unit=face.unit,
         thin_moustache=_thin_moustache(head) * ramp(whiskers, *_MAY_HAVE_ONE) * resolved,
+        lipstick=_rate_lipstick(lips, lashes),
     )
 
 
@@ -231,6 +239,12 @@ def _lips(head: Head) -> Array:
         return np.asarray(usual)
     order = np.argsort(colours[:, 1] - colours[:, 0], kind="stable")
     return np.asarray(colours[order[: round(_REDDEST * len(order))]].mean(0))
+
+
+def _rate_lipstick(lips: Array, lashes: float) -> float:
+    redness = ramp(lips[0] / lips[1] + _WITH_LASHES * lashes, *_LIPSTICK)
+    boldness = ramp(np.ptp(np.log(lips / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
+    return float(max(redness, boldness))
 
 
 def _thin_moustache(head: Head) -> float:

@@ -18,13 +18,13 @@ from scenivid.imaging.fields import split
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import PeopleTracker
-from scenivid.perception.person import HeadPlace, Person
+from scenivid.perception.person import Person
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage, Step
 
-Chooser = Callable[[Fraction, HeadPlace, int | None], CharacterChoices | None]
-"""Returns the user's choices for a head in the frame with this timestamp and for its role, as in `Cast`."""
+Chooser = Callable[[Fraction, Person, Sequence[Person]], CharacterChoices | None]
+"""Returns the user's choices for one of the persons in the frame with this timestamp, as in `Cast`."""
 _Tracked = tuple[Cast, Canvas | None, PlaneMotion | None]
 """The people of a frame, the frame unless nobody is there, and its motion within the shot."""
 
@@ -109,11 +109,7 @@ class FollowPersons(Stage):
             return self._cast, None, None
         canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
         people = self.tracker.track(before.people, canvas, float(pts), motion, matte, part.handovers[index])
-        earlier = before.choices
-        choices = {
-            one.number: earlier[one.number] if one.unseen_s and one.number in earlier else self._ask(pts, one)
-            for one in people.persons
-        }
+        choices = {one.number: self._ask(pts, one, people.persons, before) for one in people.persons}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
         cast = Cast(people, choices, self.mixer is not None, roles)
         self._cast = replace(cast, people=people.without_heads())
@@ -137,5 +133,9 @@ class FollowPersons(Stage):
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte) if matte else None
 
-    def _ask(self, pts: Fraction, person: Person) -> CharacterChoices | None:
-        return self.choose(pts, person.place, person.role) if self.choose else CharacterChoices()
+    def _ask(
+        self, pts: Fraction, person: Person, everybody: Sequence[Person], before: Cast
+    ) -> CharacterChoices | None:
+        if person.unseen_s and person.number in before.choices:
+            return before.choices[person.number]
+        return self.choose(pts, person, everybody) if self.choose else CharacterChoices()
