@@ -8,6 +8,7 @@ from landscapes import blue_sky, by_colour, canvas, draw_layer, landscape
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.matte import sky_matte
+from scenivid.perception.sky import SkyDetection
 
 
 def matte_of(rgb, probability, stylized=None):
@@ -156,9 +157,7 @@ def test_a_bird_and_a_faint_wire_stay():
 @pytest.mark.parametrize(("exposure", "stays"), [(0.3, True), (1.0, False)])
 def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays):
     plain, _ = blue_sky()
-    # A round one would be the sun.
-    oval = cv2.ellipse(np.zeros((360, 640), np.float32), (300, 80), (11, 4), 0, 0, 360, 1, -1)
-    spot = cv2.GaussianBlur(oval, (0, 0), 3)
+    spot = cv2.GaussianBlur(cv2.circle(np.zeros((360, 640), np.float32), (300, 80), 7, 1, -1), (0, 0), 3)
     with_spot, without = (
         draw_layer(
             Sky("night", lambda _: by_colour(plain), variation=1),
@@ -167,6 +166,17 @@ def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays)
         for share in (spot[..., None], 0)
     )
     assert (with_spot[80, 300, 0] > without[80, 300, 0] + 0.4) == stays
+
+
+@pytest.mark.parametrize("white", [0.85, 0.95, 1.0])
+@pytest.mark.parametrize(("radius", "blur"), [(5, 3), (7, 3), (12, 4), (20, 6), (30, 12)])
+def test_a_round_cloud_is_neither_the_sun_nor_the_moon(radius, blur, white):
+    rgb, is_sky = blue_sky()
+    cloud = cv2.circle(np.zeros((360, 640), np.float32), (300, 80), radius, 1, -1)
+    rgb += cv2.GaussianBlur(cloud, (0, 0), blur)[..., None] * (white - rgb)
+    sky = Sky("day", lambda _: SkyDetection(np.float32(is_sky), True))
+    draw_layer(sky, rgb)
+    assert sky.state().disc is None
 
 
 @pytest.mark.parametrize(("chance", "is_open"), [(0.85, True), (0.0, False)])

@@ -7,21 +7,23 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.daylight import value_of
+from scenivid.effects.sky.daylight import SKY_FROM
 from scenivid.effects.sky.matte import SkyMatte
+from scenivid.effects.sky.palettes import Colour
 from scenivid.effects.sky.pose import CameraPose, Points, image_points
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA, luma_of
 from scenivid.imaging.fields import Field
-from scenivid.imaging.filters import gaussian_blur
-from scenivid.imaging.placement import place, update
+from scenivid.imaging.filters import gaussian_blur, masked_mean
+from scenivid.imaging.placement import evaluate, place, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range, exp, maximum, pointwise
 from scenivid.imaging.ramps import ramp
@@ -42,7 +44,7 @@ class _Shape:
     reach: float = 4.5
     """The length of a ray, in sigmas."""
     clipped: float = 0.96
-    """The brightest channel of a sun."""
+    """The red of a sun that no haze dims. A white cloud in a blue sky reaches it in blue first."""
     sun_contrast: float = 0.1
     moon_contrast: float = 0.06
     """The least fall along every ray."""
@@ -50,7 +52,14 @@ class _Shape:
     moon_oval: float = 1.6
     """The ratio of the long radii to the short ones. Haze and clouds flatten a sun."""
     halo: float = 0.04
-    """The share of the fall that most rays must have left beyond twice the radius. A cloud has no halo."""
+    halo_radii: tuple[int, int] = (2, 3)
+    """The share of the fall that most rays must have left, and where: for a clipped sun, and for one that
+    haze has dimmed and blurred. A cloud has no halo."""
+    rim: tuple[float, ...] = (2 / 3, 1 / 2, 1 / 3)
+    """The shares of the fall that are left at the start of its rim, at its radius, and at the rim's end."""
+    sharp: float = 0.2
+    sharp_px: float = 1.1
+    """The widest rim of a spot without a halo, in radii, or the lens's blur. A cloud's rim is soft."""
     plain: float = 0.25
     """How much the sky around a moon may vary, as a share of its contrast."""
     rival: float = 0.75
@@ -60,6 +69,9 @@ class _Shape:
     """A blur of the sky's probability, since the segmenter doubts a sun, and the least that remains there."""
     possible: float = 0.25
     """The least probability at the spot itself, which rules out a lamp on the skyline."""
+    warm: Range = (-0.08, 0.02)
+    lit: Range = (0.3, 0.45)
+    """Red minus blue, and red, of a sky in which any disc is the sun. A moon shows in a blue or dark one."""
 
 
 @dataclass(frozen=True)
@@ -72,26 +84,45 @@ class _Artwork:
     glow_falloff: float = 2.4
     glow_opacity: Range = (0.35, 0.85)
     """Of a moon and of a sun."""
-    whitened: float = 0.6
-    """The share of white in a sun's disc, since the painted sky is brighter than the filmed one."""
+    sun_luma: float = 0.98
+    """A sun is whitened to this, since the painted sky is brighter than the filmed one."""
+    sky_luma: float = 0.86
+    """The sky around it is at most this bright, which is 30 levels less."""
+    deepened: Range = (9.0, 5.0)
+    """The distance within which that holds."""
+    amber: Colour = (0.0, 1.0, 3.0)
+    """The proportions in which a brighter sky loses red, green and blue, so that it doesn't turn grey."""
     vividness: float = 1.4
     """A factor of the saturation of its glow."""
     cleared: Range = (2.2, 1.6)
     """The distance within which the style's outline of the disc is painted over."""
     hidden: Range = (0.25, 0.12)
     """The luma by which the footage is darker than the sky, where something stands in front of the disc."""
+    ruled_out: Range = (0.1, 0.25)
+    """The probability of sky where something pale does."""
 
 
 _SHAPE = _Shape()
 _ARTWORK = _Artwork()
-_FADE_S = 0.5
+_FADE_S = 0.25
 """The time in which a disc appears or vanishes."""
 _LOST_S = 1.0
-"""The time for which it stays where it isn't found, as behind a branch."""
+"""The time for which an opaque disc keeps its course while it is hidden, as behind a branch."""
 _FOLLOW_S = 0.3
 """Time constant with which it follows the measurements."""
+_MAX_LAG = 0.4
+"""How far it may be from them, in radii. The style's outline of the filmed disc would otherwise show."""
+_COURSE_S = 2.0
+"""The time over which its velocity is averaged."""
+_TRAVELLED = (0.5, 1.0)
+"""The way, in radii, from which that velocity is no error of the measurements."""
 _SAME_PLACE = 0.05
-"""The distance within which two measurements are of the same disc."""
+_SAME_SIZE = 1.5
+_SAME_COLOUR = 0.1
+"""Two measurements are of one disc if they are this near, or else if their radii and colours agree."""
+_GLOW_RINGS = 16
+_GLOW_REACH = 0.35
+"""The rings in which a filmed glow is measured, and their largest radius."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -115,48 +146,96 @@ class DiscTrack:
 
     shown: Disc
     found: Disc
-    """The latest measurement, moved with the camera."""
+    """The latest measurement, moved with the camera and along its course."""
     opacity: float = 1.0
     unseen_s: float = 0.0
+    velocity: Points = field(default_factory=lambda: np.zeros((2, 1)))
+    """Its own motion in a second, as in a time-lapse, [2, 1]."""
+    followed_s: float = 0.0
+    """The time over which that is averaged so far."""
 
 
 def find_disc(rgb: Plane, sky: Plane) -> Disc | None:
     """The sun or a rounded moon in `Scene.small`, given the probability of sky."""
     is_open = (gaussian_blur(sky, _SHAPE.doubt_px) > _SHAPE.sky_share) & (sky > _SHAPE.possible)
-    spots = [*_find_spots(luma_of(rgb), rgb, is_open)]
-    if (value_of(rgb)[is_open] > _SHAPE.clipped).any():  # a low sun may be only redder than the sky around it
+    luma = luma_of(rgb)
+    # Next to dark ground, the sky itself would stand out more than a pale sun does.
+    behind = masked_mean(luma, is_open.astype(np.float32), _SHAPE.sigmas_px[-1])
+    spots = [*_find_spots(np.where(is_open, luma, np.maximum(luma, behind)), rgb, is_open)]
+    # A low sun may be only redder than the sky around it. Around a brighter one, that would be its glow.
+    if not spots and (rgb[..., 0][is_open] > _SHAPE.clipped).any():
         redness = (rgb[..., 0] - rgb[..., 2]).clip(0)
-        spots += [spot for spot in _find_spots(redness, rgb, is_open) if spot[1].sunlike]
+        spots = [spot for spot in _find_spots(redness, rgb, is_open) if spot[1].sunlike == 1]
     return max(spots, key=lambda spot: spot[0])[1] if spots else None
 
 
 def follow_disc(
-    before: DiscTrack | None, found: Disc | None, poses: tuple[CameraPose, CameraPose], elapsed_s: float
+    before: DiscTrack | None,
+    found: Disc | None,
+    rgb: Plane,
+    poses: tuple[CameraPose, CameraPose],
+    elapsed_s: float,
 ) -> DiscTrack | None:
-    """Move a disc from the previous frame's pose to this one's. `found` is None unless it was just found."""
+    """Move a disc from the previous frame's pose to this one's.
+
+    It gains opacity only in frames in which it is found, so a stray detection is never drawn.
+
+    Args:
+        found: the result of `find_disc` for this frame, whose `Scene.small` is `rgb`.
+    """
     if before is None:
         return None if found is None else DiscTrack(found, found, opacity=0.0)
     shown, latest = (
         replace(one, centre=poses[1].project(poses[0].rays(one.centre)))
         for one in (before.shown, before.found)
     )
-    unseen_s = before.unseen_s + elapsed_s
-    if found is not None and np.linalg.norm(found.centre - latest.centre) < _SAME_PLACE:
-        latest, unseen_s = found, 0.0
-    opacity = clamp(before.opacity + math.copysign(elapsed_s / _FADE_S, _LOST_S - unseen_s), 0.0, 1.0)
-    shown = blend_leaves(shown, latest, approach_share(elapsed_s, _FOLLOW_S))
-    return DiscTrack(shown, latest, float(opacity), unseen_s) if opacity else None
+    radius = _drawn_radius(shown)
+    travelled = float(np.linalg.norm(before.velocity)) * before.followed_s / radius
+    step = before.velocity * elapsed_s * ramp(travelled, *_TRAVELLED)
+    if found is not None and _is_same(found, latest):
+        unseen_s, change = 0.0, 1
+    else:
+        found = replace(latest, centre=latest.centre + step)
+        unseen_s = before.unseen_s + elapsed_s
+        change = -1 if unseen_s > _LOST_S * before.opacity or _is_gone(found, rgb) else 0
+    opacity = clamp(before.opacity + change * elapsed_s / _FADE_S, 0.0, 1.0)
+    followed_s = min(before.followed_s + elapsed_s, _COURSE_S)
+    velocity = lerp(before.velocity, (found.centre - latest.centre) / elapsed_s, elapsed_s / followed_s)
+    shown = replace(shown, centre=shown.centre + step)
+    shown = blend_leaves(shown, found, approach_share(elapsed_s, _FOLLOW_S))
+    lag = shown.centre - found.centre
+    shown = replace(shown, centre=found.centre + lag / max(np.linalg.norm(lag) / (_MAX_LAG * radius), 1.0))
+    return DiscTrack(shown, found, float(opacity), unseen_s, velocity, followed_s) if opacity else None
 
 
-def erase_disc(rgb: Plane, disc: Disc) -> Plane:
-    """An image with the sky's colour in the disc's place, so that no cloud is traced there."""
-    across, down = _locate(disc, (rgb.shape[0], rgb.shape[1]), 1.0)
-    cleared = ramp(np.hypot(across, down[:, None]), *_ARTWORK.cleared)
-    return np.asarray(lerp(rgb, disc.around, cleared[..., None]), np.float32)
+def erase_disc(rgb: Plane, sky: Plane, disc: Disc) -> Plane:
+    """An image without the disc and its glow, so that no cloud is traced there. `sky` is its probability."""
+    across, down = _locate(disc, sky.shape, 1.0)
+    distances = np.hypot(across, down[:, None])
+    rings = np.geomspace(_ARTWORK.cleared[0], _GLOW_REACH / _drawn_radius(disc), _GLOW_RINGS)
+    samples = [
+        (distances >= inner) & (distances < outer) & (sky > SKY_FROM) for inner, outer in pairwise(rings)
+    ]
+    samples = [ring for ring in samples if ring.any()]
+    around = disc.around
+    if samples:
+        radii = [np.median(distances[ring]) for ring in samples]
+        colours = np.array([np.median(rgb[ring], 0) for ring in samples])
+        around = colours[-1]
+        rgb = rgb - np.dstack([np.interp(distances, radii, glow) for glow in (colours - around).T])
+    cleared = ramp(distances, *_ARTWORK.cleared)
+    return np.asarray(lerp(rgb, around, cleared[..., None]).clip(0, 1), np.float32)
 
 
-def draw_disc(sky: Canvas, matte: SkyMatte, track: DiscTrack, scene: Scene, gain: float) -> None:
-    """Draw the disc on the painted sky, and open the matte for it. `gain` is as in `Fade`."""
+def draw_disc(
+    sky: Canvas, matte: SkyMatte, track: DiscTrack, scene: Scene, probability: Plane, gain: float
+) -> None:
+    """Draw the disc on the painted sky, and open the matte for it.
+
+    Args:
+        probability: that of sky, at the size of `Scene.small`.
+        gain: as in `Fade`.
+    """
     disc = track.shown
     across, down = _locate(disc, scene.result.size, scene.pixel_aspect)
     reach = -_ARTWORK.glow_reach, _ARTWORK.glow_reach
@@ -169,47 +248,97 @@ def draw_disc(sky: Canvas, matte: SkyMatte, track: DiscTrack, scene: Scene, gain
     distances = (
         place(across[left:right], sky.luma) ** 2 + place(down[top:bottom, None], sky.luma) ** 2
     ) ** 0.5
-    half_pixel = 0.5 / (max(disc.radius, _ARTWORK.smallest) * max(scene.display_size))
+    half_pixel = 0.5 / (_drawn_radius(disc) * max(scene.display_size))
     glow_opacity = lerp(*_ARTWORK.glow_opacity, disc.sunlike)
     fine = np.s_[top:bottom, left:right]
     coarse = np.s_[top // sky.step : bottom // sky.step, left // sky.step : right // sky.step]
     planes = sky.luma[fine], *(plane[coarse] for plane in sky.chroma)
-    for plane, weights in zip(planes, sky.from_rgb, strict=True):
-        colours = weights @ disc.glow, weights @ disc.colour
-        update(_paint_disc, plane, distances, colours, half_pixel, glow_opacity, track.opacity)
+    for plane, glow in zip(planes, sky.from_rgb @ disc.glow, strict=True):
+        update(_paint_glow, plane, distances, glow, track.opacity * glow_opacity)
+    excess = evaluate(_measure_excess, planes[0], distances, track.opacity * disc.sunlike)
+    amber = sky.from_rgb @ _ARTWORK.amber
+    for plane, loss, colour in zip(planes, amber / amber[0], sky.from_rgb @ disc.colour, strict=True):
+        update(_paint_disc, plane, distances, excess, loss, colour, half_pixel, track.opacity)
 
     alpha, coarse_alpha = matte.alphas
     if rows := len(alpha[fine]):
         filmed = scene.source.luma[fine][:rows]
-        update(_open_matte, alpha[fine], distances[:rows], filmed, gain, disc.around @ LUMA, track.opacity)
+        possible = ramp(probability, *_ARTWORK.ruled_out)
+        opacity = _enlarge_part(track.opacity * possible, scene.result.size, (left, top, right, top + rows))
+        update(_open_matte, alpha[fine], distances[:rows], filmed, gain, disc.around @ LUMA, opacity)
         coarse_alpha[coarse] = resize(alpha[fine], coarse_alpha[coarse].shape)
 
 
 @pointwise
-def _paint_disc(
-    plane: Field, distance: Field, colours: Range, half_pixel: float, glow_opacity: float, opacity: float
-) -> Field:
-    """`colours` are this plane's values of the glow and of the disc."""
-    body = ramp(distance, 1 + half_pixel, 1 - half_pixel)
+def _paint_glow(plane: Field, distance: Field, colour: float, opacity: float) -> Field:
     glow = exp(maximum(distance - 1, 0) / -_ARTWORK.glow_falloff) * ramp(distance, _ARTWORK.glow_reach, 1)
-    cover = opacity * maximum(body, glow * glow_opacity)
-    painted: Field = lerp(plane, lerp(*colours, body), cover)
+    return plane + opacity * glow * (colour - plane)
+
+
+@pointwise
+def _measure_excess(luma: Field, distance: Field, opacity: float) -> Field:
+    """The luma that the sky must lose for a sun to stand out."""
+    return opacity * maximum(luma - _ARTWORK.sky_luma, 0) * ramp(distance, *_ARTWORK.deepened)
+
+
+@pointwise
+def _paint_disc(
+    plane: Field,
+    distance: Field,
+    excess: Field,
+    loss: float,
+    colour: float,
+    half_pixel: float,
+    opacity: float,
+) -> Field:
+    """`loss` is this plane's change for each unit of `excess`."""
+    body = ramp(distance, 1 + half_pixel, 1 - half_pixel)
+    painted: Field = lerp(plane - loss * excess, colour, opacity * body)
     return painted
 
 
 @pointwise
 def _open_matte(
-    alpha: Field, distance: Field, luma: Field, gain: float, around: float, opacity: float
+    alpha: Field, distance: Field, luma: Field, gain: float, around: float, opacity: Field
 ) -> Field:
     is_open = ramp(around - luma / gain, *_ARTWORK.hidden) * ramp(distance, *_ARTWORK.cleared)
     return maximum(alpha, opacity * is_open)
 
 
-def _locate(disc: Disc, size: tuple[int, int], pixel_aspect: float) -> tuple[Plane, Plane]:
+def _enlarge_part(plane: Plane, size: tuple[int, int], box: tuple[int, int, int, int]) -> Plane:
+    """What a box (left, top, right, bottom) would hold if the plane were resized to this height and width."""
+    left, top, right, bottom = box
+    down, across = np.divide(plane.shape, size)
+    matrix = np.array([[across, 0, (left + 0.5) * across - 0.5], [0, down, (top + 0.5) * down - 0.5]])
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    part = cv.warpAffine(plane, matrix, (right - left, bottom - top), None, flags, cv2.BORDER_REPLICATE)
+    return np.asarray(part)
+
+
+def _drawn_radius(disc: Disc) -> float:
+    return max(disc.radius, _ARTWORK.smallest)
+
+
+def _is_same(one: Disc, other: Disc) -> bool:
+    is_alike = (
+        max(one.radius, other.radius) < _SAME_SIZE * min(one.radius, other.radius)
+        and np.abs([one.colour - other.colour, one.around - other.around]).max() < _SAME_COLOUR
+    )
+    return bool(is_alike or np.linalg.norm(one.centre - other.centre) < _SAME_PLACE)
+
+
+def _is_gone(disc: Disc, rgb: Plane) -> bool:
+    """Whether its place shows the plain sky, and so neither the disc nor anything that hides it."""
+    across, down = _locate(disc, rgb.shape, 1.0)
+    inside = rgb[np.ix_(abs(down) < 1, abs(across) < 1)]
+    return bool(inside.size and np.abs(inside - disc.around).max() < _SHAPE.moon_contrast)
+
+
+def _locate(disc: Disc, size: tuple[int, ...], pixel_aspect: float) -> tuple[Plane, Plane]:
     """The distances of a frame's columns and rows from the disc's centre, in radii."""
-    height, width = size
+    height, width = size[:2]
     unit = max(height, width * pixel_aspect)
-    radius = max(disc.radius, _ARTWORK.smallest) * unit
+    radius = _drawn_radius(disc) * unit
     across = ((np.arange(width) + 0.5 - width / 2) * pixel_aspect - disc.centre[0] * unit) / radius
     down = (np.arange(height) + 0.5 - height / 2 - disc.centre[1] * unit) / radius
     return across.astype(np.float32), down.astype(np.float32)
@@ -241,32 +370,49 @@ def _check_spot(plane: Plane, rgb: Plane, middle: tuple[int, int], sigma: float)
         return None
     colours = cv.remap(rgb, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     excess = (profiles - ends[:, None]) / falls[:, None]
-    edges = (excess < 0.5).argmax(1)
-    radii = lengths[edges]
+    rim_start, radii, rim_end = (_find_crossings(excess, level) * lengths[1] for level in _SHAPE.rim)
+    edges = lengths.searchsorted(radii)
     shift = 2 * (directions * radii).mean(1)
     shortest, radius, longest = np.quantile(radii - shift @ directions, (0.1, 0.5, 0.9))
-    beyond = np.minimum(2 * edges, _SHAPE.steps - 1)
-    has_halo = np.median(excess[range(_SHAPE.rays), beyond]) > _SHAPE.halo
-    is_sun = (
-        value_of(colours[0, 0]) > _SHAPE.clipped
+    has_halo, has_wide_halo = (
+        np.median(_sample_rays(excess, reach * edges)) > _SHAPE.halo for reach in _SHAPE.halo_radii
+    )
+    around = np.median(colours[outer], (0, 1))
+    sunlit = ramp(around[0] - around[2], *_SHAPE.warm) * ramp(around[0], *_SHAPE.lit)
+    is_glaring = (
+        colours[0, 0, 0] > _SHAPE.clipped
         and falls.min() > _SHAPE.sun_contrast
         and longest < _SHAPE.sun_oval * shortest
         and has_halo
     )
-    is_moon = longest < _SHAPE.moon_oval * shortest and np.ptp(ends) < _SHAPE.plain * contrast
-    if not (is_sun or is_moon):
+    rim_px = np.median(rim_end - rim_start)
+    is_round = longest < _SHAPE.moon_oval * shortest and np.ptp(ends) < _SHAPE.plain * contrast
+    is_sharp = rim_px < max(_SHAPE.sharp * radius, _SHAPE.sharp_px)
+    if not (is_glaring or (is_round and (is_sharp or (has_wide_halo and sunlit)))):
         return None
-    colour = glow = colours[:, : max(edges.min() // 2, 1)].mean((0, 1))
-    if is_sun:
-        colour = lerp(colour, 1, _ARTWORK.whitened)
-        rim = np.median(colours[range(_SHAPE.rays), edges], 0)
-        glow = lerp(rim @ LUMA, rim, _ARTWORK.vividness).clip(0, 1)
+    sunlike = max(float(is_glaring), sunlit)
+    filmed = colours[:, : max(edges.min() // 2, 1)].mean((0, 1))
+    whitened = ramp(_ARTWORK.sun_luma, min(filmed @ LUMA, _ARTWORK.sun_luma), 1)
+    rim = np.median(_sample_rays(colours, edges + 1), 0)
+    glow = lerp(rim @ LUMA, rim, _ARTWORK.vividness).clip(0, 1)
     disc = Disc(
         centre=image_points((middle + shift)[:, None], plane.shape),
         radius=float(radius) / max(plane.shape),
-        colour=colour,
-        glow=glow,
-        around=np.median(colours[outer], (0, 1)),
-        sunlike=float(is_sun),
+        colour=lerp(filmed, 1, sunlike * whitened),
+        glow=lerp(filmed, glow, sunlike),
+        around=around,
+        sunlike=sunlike,
     )
     return contrast, disc
+
+
+def _find_crossings(profiles: Plane, level: float) -> Plane:
+    """The fractional index at which each row first falls below a level. Each begins above it."""
+    after = (profiles < level).argmax(1)
+    high, low = _sample_rays(profiles, after - 1), _sample_rays(profiles, after)
+    return np.asarray(after - (level - low) / (high - low))
+
+
+def _sample_rays(profiles: Plane, indices: NDArray[np.intp]) -> Plane:
+    """One value of each row; the last one for an index beyond it."""
+    return profiles[range(len(profiles)), np.minimum(indices, profiles.shape[1] - 1)]

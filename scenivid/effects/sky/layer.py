@@ -62,8 +62,8 @@ _FADES_BELOW = {
 """The brightness of the source's highlights below which the sky follows a fade to black."""
 _FADES_BELOW_SHARE = 0.6
 """The same as a share of the shot's recent highlights, if that is more."""
-_DISC_INTERVAL = 6
-"""Frames between two searches for the sun or the moon."""
+_DISC_INTERVAL_S = 0.25
+"""The time between two searches for a sun or a moon. Once there is one, it is sought in every frame."""
 _TRACKING_BLUR_PX = 0.8
 """Aliased detail would bias the tracker."""
 _TRACKING_MARGIN_PX = 8
@@ -268,7 +268,7 @@ class Sky:
         """Lay out new clouds for the probability of `sky`, and fix them to this frame."""
         inside = sky * _inside(scene, scene.small.shape)
         disc = find_disc(scene.small, inside)
-        rgb = scene.small if disc is None else erase_disc(scene.small, disc)
+        rgb = scene.small if disc is None else erase_disc(scene.small, inside, disc)
         layout = compose(rgb, inside, scene.time_s, shot.hour, self._variation)
         if disc is not None:
             layout = place_sun(layout, float(disc.centre[0, 0]))
@@ -320,7 +320,7 @@ class Sky:
         if old := shot.outgoing:
             sky.mix(render(self._outgoing_backdrop, old.layout, old.pose, old.blown_s), old.weight)
         if shot.disc and isinstance(self._backdrop, PaintedSky):
-            draw_disc(sky, matte, shot.disc, scene, shot.fade.gain)
+            draw_disc(sky, matte, shot.disc, scene, shot.presence.shown, shot.fade.gain)
         if brightness < 1:
             sky = Canvas(sky.luma * float(brightness), sky.chroma * float(brightness), sky.matrix)
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
@@ -342,9 +342,9 @@ def _follow_filmed_sky(shot: SkyState, scene: Scene, previous: CameraPose, elaps
     """Follow the clouds' motion, and the sun or the moon."""
     assert shot.tracking is not None
     sky = shot.presence.shown
-    is_due = shot.tracking.age % _DISC_INTERVAL == 0
+    is_due = shot.disc is not None or shot.time_s % _DISC_INTERVAL_S < elapsed_s
     found = find_disc(scene.small, sky * _inside(scene, sky.shape)) if is_due else None
-    disc = follow_disc(shot.disc, found, (previous, shot.tracking.pose), elapsed_s)
+    disc = follow_disc(shot.disc, found, scene.small, (previous, shot.tracking.pose), elapsed_s)
     moon = min(shot.moon, 1 - disc.opacity) if disc else shot.moon
     return replace(shot, wind=shot.wind.follow(shot.tracking.drift, elapsed_s), disc=disc, moon=moon)
 
