@@ -4,8 +4,8 @@
 
 edits      Renders real edits in both versions, and counts the characters that their main people get. The
            skin is the 65th percentile between the eyes and the mouth, as a mean of R, G and B.
-strangers  Cuts pairs of people with a similar skin tone together, in colour and in black and white, and counts
-           those who share a character. The groups of tones are model-labelled.
+strangers  Cuts pairs of people with a similar skin tone together, in colour and in black and white, and
+           counts those who share a character. The groups of tones are model-labelled.
 cues       Prints `appearance.CUES` for the same people.
 cost       Times a ten-second clip in both versions.
 
@@ -115,7 +115,8 @@ def record(source: Path, result: Path, **options: Any) -> Recording:
         roles = {person.track: person.role for person in cast.people.persons}
         for track, (face, character) in faces.items():
             cheeks = face.points[_CHEEKS, :2].tolist()
-            drawn.append(DrawnFace(scene.time_s, roles[track], character.choices.skin is not None, cheeks))
+            has_skin = character.choices.skin is not None
+            drawn.append(DrawnFace(float(scene.time_s), roles[track], has_skin, cheeks))
         return faces
 
     with patch.object(Faces, "_update", update_and_log):
