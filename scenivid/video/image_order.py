@@ -81,15 +81,18 @@ def order_images(names: Sequence[str]) -> ImageOrder:
     by_time = [image.name for image in sorted(images, key=_time_key)]
     usual = max(group_by(images, lambda image: image.text), key=len)
     has_times = _has_times(images)
+    varying = [column for column in _columns(usual) if len({*column}) > 1]
     if find_running_number(usual) is not None:
         ordered = [image.name for image in sorted(images, key=_number_key)] if has_times else by_name
-        used = "their running number, and not by the times in their names"
-        is_disputed = has_times and not ordered == by_time == by_name
+        used = "their running number" + (", and not by the times in their names" if has_times else "")
+        is_disputed = not ordered == by_time == by_name if has_times else len(varying) > 1
+    elif not has_times and len(usual) == len(images) and _counts_last(varying):
+        ordered = [name for _, name in sorted(zip(varying[-1], by_name, strict=True))]
+        used, is_disputed = "their running number, and not by the number before it", True
     else:
         ordered = by_time
         # Of several parts of a name that vary, any could be the one that counts.
-        varying = has_times + sum(len({*column}) > 1 for column in _columns(usual))
-        has_parts = varying > 1 or any(image.mark is not None for image in images)
+        has_parts = has_times + len(varying) > 1 or any(image.mark is not None for image in images)
         used = "the times in their names" if any(image.date for image in images) else "their names"
         used += ", with their numbers from left to right" if has_parts else ""
         is_ambiguous = any(image.date and image.date.is_ambiguous for image in images)
@@ -172,6 +175,13 @@ def _number_key(image: ImageName) -> tuple[object, ...]:
 def _columns(images: Sequence[ImageName]) -> list[tuple[int, ...]]:
     """The values of each number, in images with the same `text`."""
     return list(zip(*(image.numbers for image in images), strict=True))
+
+
+def _counts_last(columns: Sequence[tuple[int, ...]]) -> bool:
+    """Whether consecutive numbers follow one that never repeats, such as a clock, and unlike a scene."""
+    if len(columns) != 2 or any(len({*column}) < len(column) for column in columns):
+        return False
+    return max(columns[1]) - min(columns[1]) + 1 == len(columns[1]) > 2
 
 
 def _has_times(images: Sequence[ImageName]) -> bool:

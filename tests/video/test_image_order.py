@@ -53,6 +53,7 @@ OVERRULED = {
     "12 hours": named("{1}_2026-05-01_{0:02}-30-00", [10, 11, 12, 1, 2, 3]),
     "12 hours, without seconds": named("2026-05-01_{0:02}-30_{1:02}", [10, 11, 12, 1, 2, 3]),
     "midnight": named("f{1:03}_{0:02}-00-00", [21, 23, 4, 6]),
+    "midnight, without separators": named("{0:06}_{1:04}", [234000, 235000, 0, 1000, 2000]),
     "rendered again": named("f{1:04}_20260501_{0}", [120000, 120007, 183000, 120031, 120036]),
     "rendered again on another day": named("2026050{0}_{1:04}", [1, 1, 2, 1, 1, 1]),
     "rendered again, on tens": named("f{1}0_20260501_{0}", [120000, 183000, 120031, 120036]),
@@ -125,6 +126,14 @@ def test_a_short_second_part_is_joined_with_a_note(form):
     names = [form.format(part, number) for part, length in ((1, 40), (2, 8)) for number in range(length)]
     ordered, note = read(names)
     assert ordered == names and "with their numbers from left to right" in note
+
+
+def test_two_cameras_whose_numbers_dont_overlap_are_joined_with_a_note():
+    names = [
+        f"20260501_cam{camera}_{500 * camera + index:04}.png" for camera in (1, 2) for index in range(20)
+    ]
+    ordered, note = read(names)
+    assert ordered == names and note.endswith(f"from {names[0]} to {names[-1]}")
 
 
 def marked(form, counts, first=None, interval_s=1):
