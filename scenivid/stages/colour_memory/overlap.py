@@ -54,11 +54,11 @@ def find_overlap(now: Plane, before: Plane) -> Plane | None:
     first, second = (
         (grey - mean) * light / (mean + _DARKEST) for grey, mean in zip(greys, means, strict=True)
     )
-    energy = box_blur(first * first + second * second, _DETAIL_WINDOW) / 2
+    energy: Plane = np.asarray(box_blur(first * first + second * second, _DETAIL_WINDOW) / 2)
     evidence = ramp(energy, _NOISE, _DISTINCT)
     if not evidence.any():
         return np.ones(size, np.float32)
-    correlation = box_blur(first * second, _DETAIL_WINDOW) / np.maximum(energy, _NOISE)
+    correlation: Plane = np.asarray(box_blur(first * second, _DETAIL_WINDOW) / np.maximum(energy, _NOISE))
     # A plain area is judged by the nearest detail, such as the outline of the object that covers it.
     overlap = ramp(masked_mean(correlation, evidence, _SPREAD_SIGMA), *_SAME_DETAIL)
     return resize_linear(overlap, size) if overlap[light > 0].mean() >= _LEAST_OVERLAP else None
