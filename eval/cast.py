@@ -24,6 +24,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from itertools import combinations
 from pathlib import Path
+from statistics import mode
 from typing import Any
 from unittest.mock import patch
 
@@ -207,13 +208,15 @@ def write_frames(path: Path, frames: list[np.ndarray], is_grey: bool) -> None:
         file.mux(stream.encode())
 
 
-def share_character(pair: Path, face_recognition: str) -> bool:
+def share_character(pair: Path, cut: int, face_recognition: str) -> bool:
+    """Whether the most frequent roles before and after the frame `cut` are the same."""
     options = {"style": "none", "faces": "anime", "face_recognition": face_recognition}
-    drawn = record(pair, pair.with_name("drawn.mp4"), **options)
-    cut_s = (_SHOT_FRAMES - 0.5) / _RATE_HZ
-    first = {face.role for face in drawn.faces if face.time_s < cut_s}
-    second = {face.role for face in drawn.faces if face.time_s > cut_s}
-    return bool(first & second - {None})
+    faces = record(pair, pair.with_name("drawn.mp4"), **options).faces
+    first, second = (
+        mode(face.role for face in faces if (round(face.time_s * _RATE_HZ) >= cut) == is_later)
+        for is_later in (False, True)
+    )
+    return first is not None and first == second
 
 
 def check_strangers(data: Path, out: Path) -> None:
@@ -226,7 +229,7 @@ def check_strangers(data: Path, out: Path) -> None:
             for index, shot in enumerate(shots):
                 pair = out / f"{tone}-{index}-{step}.mp4"
                 write_frames(pair, shot + shots[(index + step) % len(shots)], is_grey=step > 1)
-                shared.append([share_character(pair, value) for value in ("on", "off")])
+                shared.append([share_character(pair, len(shot), value) for value in ("on", "off")])
             by_faces, by_colours = np.sum(shared, 0)
             print(f"| {tone} | {footage} | {len(shots)} | {by_faces} | {by_colours} |", flush=True)
 

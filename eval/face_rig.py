@@ -11,6 +11,7 @@ from scenivid.anime.faces.character import Character
 from scenivid.effects.people.layer import Faces
 from scenivid.effects.scene import Scene
 from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.labels.labeller import Labeller, Labels
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.people_tracker import People, PeopleTracker
@@ -24,7 +25,9 @@ class FaceRig:
     ) -> None:
         self._tracker = PeopleTracker(models, parser)
         self._layer = Faces(strength, line_width)
+        self._labeller = Labeller(hand_models=models if models.has_hands else None)
         self.people = People()
+        self.labels = Labels()
         self.choices: CharacterChoices | None = CharacterChoices()
         """For everyone, as in `Cast`."""
 
@@ -34,7 +37,15 @@ class FaceRig:
             before, scene.displayed, float(scene.time_s), scene.motion, scene.matte, scene.handover
         )
         choices = {person.number: self.choices for person in self.people.persons}
-        self._layer(replace(scene, cast=Cast(self.people, choices, has_paints=True)))
+        self.labels, _ = self._labeller.label(
+            Labels() if scene.cut else self.labels,
+            self.people,
+            scene.displayed,
+            scene.matte,
+            scene.motion,
+            scene.handover,
+        )
+        self._layer(replace(scene, cast=Cast(self.people, choices, has_paints=True, labels=self.labels)))
 
     @property
     def tracks(self) -> list[FaceTrack]:
@@ -48,8 +59,8 @@ class FaceRig:
         return {number: self._layer.characters[number] for number in drawn}
 
     def state(self) -> object:
-        return self.people.without_heads(), self._layer.state()
+        return self.people.without_heads(), self.labels, self._layer.state()
 
     def restore(self, state: Any) -> None:
-        self.people, layer = state
+        self.people, self.labels, layer = state
         self._layer.restore(layer)

@@ -14,7 +14,7 @@ import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import NO_ROLE, Role
-from scenivid.anime.faces.casting import choose_design
+from scenivid.anime.faces.design_choice import choose_design
 from scenivid.anime.faces.palette import iris_colour
 from scenivid.anime.paints.heads import measure_head
 from scenivid.anime.paints.painting import SourceFrame
@@ -28,7 +28,7 @@ from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.colours import colour_estimator
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
 from scenivid.perception.faces.glasses import Rims, update_rims
-from scenivid.perception.faces.roster import KnownPerson, group_views, match_person
+from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
 from scenivid.perception.faces.traits import FaceTraits, rate_view
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_tracker import People
@@ -80,7 +80,7 @@ class FaceView:
 class Survey:
     """The people of a video. The tuples have an entry for each, at the index that is `Person.role`."""
 
-    roster: tuple[KnownPerson, ...] = ()
+    roster: tuple[RosterEntry, ...] = ()
     roles: tuple[Role, ...] = ()
     portraits: tuple[tuple[float, HeadPlace], ...] = ()
     """The time and the place of the best view of each, except for those that `include` has added."""
@@ -104,7 +104,7 @@ class Survey:
     def include(self, face: Appearance) -> tuple[Survey, int]:
         """The survey with one more view, and the index of its person. Nothing is decided from that view."""
         if (index := match_person(self.roster, face).person) is None:
-            roster = (*self.roster, KnownPerson((face,)))
+            roster = (*self.roster, RosterEntry((face,)))
             return replace(self, roster=roster, roles=(*self.roles, NO_ROLE)), len(self.roles)
         known = replace(self.roster[index], appearances=(*self.roster[index].appearances, face))
         return replace(self, roster=(*self.roster[:index], known, *self.roster[index + 1 :])), index
@@ -206,9 +206,9 @@ def _weigh(view: FaceView) -> float:
     return (view.quality + _POOR) * view.colours.lighting
 
 
-def _enrol(views: Sequence[FaceView]) -> KnownPerson:
+def _enrol(views: Sequence[FaceView]) -> RosterEntry:
     accessories = Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
-    return KnownPerson(tuple(view.appearance for view in views), accessories)
+    return RosterEntry(tuple(view.appearance for view in views), accessories)
 
 
 def _decide_role(views: Sequence[FaceView]) -> Role:

@@ -138,23 +138,27 @@ def persons_stage(
     if models is None:
         return None
     from scenivid.anime.paints.painting import PaintMixer
+    from scenivid.anime.survey import Survey
     from scenivid.perception.bodies import BodyFinder
     from scenivid.perception.faces.colours import colour_estimator
+    from scenivid.perception.labels.labeller import Labeller
     from scenivid.perception.people_tracker import PeopleTracker
     from scenivid.stages.persons.stage import FollowPersons
 
     automatic = request.settings.auto_exposure == "on"
     has_paints = plan.layered and (automatic or faces)
-    bodies = BodyFinder(models) if models.has_bodies else None
+    survey = survey or Survey()
+    bodies = BodyFinder(models) if models.has_bodies and has_paints else None
     return FollowPersons(
         backend,
-        PeopleTracker(models, host_parser(request, plan), survey.roster if survey else ()),
-        mixer=PaintMixer(colour_estimator(), automatic, bodies) if has_paints else None,
+        PeopleTracker(models, host_parser(request, plan), survey.roster, examines_hats=not survey.portraits),
+        mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
+        labeller=Labeller(bodies, models if models.has_hands else None),
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
         workers=plan.workers,
-        roles=survey.roles if survey else (),
+        roles=survey.roles,
     )
 
 

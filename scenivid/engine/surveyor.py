@@ -23,6 +23,7 @@ from scenivid.imaging.planes import cv
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.machine import atomic
 from scenivid.motion.handover import Handover
+from scenivid.perception.labels.labeller import Labeller, Labels
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -146,5 +147,6 @@ class Surveyor:
         if not people.persons:
             return []
         classes = self._tracker.parser(cv.merge(list(read_rgb(clip, parser_input_size(*canvas.size)))))
-        matte = Matte(*matte_planes(classes))
-        return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte, people), time_s)
+        _, matte = Labeller().label(Labels(), people, canvas, Matte(*matte_planes(classes)), None, Handover())
+        assert matte is not None
+        return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)

@@ -51,6 +51,10 @@ class View:
         (a, b, _), (c, d, _) = self.matrix.tolist()
         return float(abs(a * d - b * c) ** 0.5)
 
+    def then(self, matrix: Array) -> View:
+        """The same grid over the frame to which `matrix` maps the present one."""
+        return View(compose(matrix, self.matrix), self.size)
+
     def to_frame(self, fractions: Array) -> Array:
         """Frame coordinates of points [n, 2] that are given as fractions of the grid's width and height."""
         return map_points(self.matrix, fractions * self.size[::-1] - 0.5)

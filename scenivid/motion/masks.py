@@ -8,6 +8,7 @@ from typing import Self
 import numpy as np
 
 from scenivid.imaging.filters import gaussian_blur
+from scenivid.imaging.geometry import follow
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
@@ -20,6 +21,10 @@ MISMATCH_BLUR = 0.8
 """Standard deviation in pixels, which averages away noise and aliasing."""
 _REFILL_STEP = 3
 """Pixels between the samples from which other content is refilled. Twice this is their reach."""
+_BLACK = 0.004
+"""Added to two frames before they are divided."""
+_STEADY_LIGHT = 0.004
+"""A relative change of the brightness that is only noise."""
 MOST_UNSEEN = 0.12
 """Share of the frame that may enter before a `MaskTrack` is observed early."""
 
@@ -58,6 +63,11 @@ def find_mismatch(image: Plane, expected: Plane, blur: float = MISMATCH_BLUR) ->
     """1 where a small frame shows other content than expected, [h, w]. Both are RGB, [3, h, w]."""
     errors = [abs(gaussian_blur(plane, blur) if blur else plane) for plane in image - expected]
     return ramp(np.asarray(np.maximum.reduce(errors)), *_MISMATCH)
+
+
+def measure_gain(expected: Plane, brightness: Plane) -> float:
+    """The factor by which most of a small frame is brighter than the warped previous one. Both are [h, w]."""
+    return float(follow(1.0, np.median((brightness + _BLACK) / (expected + _BLACK)), _STEADY_LIGHT))
 
 
 def refill(masks: Plane, expected: Plane, image: Plane) -> Plane:

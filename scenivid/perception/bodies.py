@@ -29,6 +29,8 @@ _AXIS = [33, 34]
 _FEET = [27, 28, 31, 32]
 _FOOT_PX = 10
 """The ankles and toes, which the mask often lacks, and the radius that is added around them."""
+_HANDS = [[15, 19], [16, 20]]
+"""Each wrist, and the knuckle of its index finger."""
 _PRESENT = 0.9
 """The model's score from which its outline counts."""
 _ON_HEAD = 0.5
@@ -36,12 +38,21 @@ _ON_HEAD = 0.5
 
 
 @dataclass(frozen=True, eq=False)
+class Body:
+    """What the pose model finds of one person."""
+
+    mask: Plane
+    wrists: Array
+    """`_HANDS` in pixels of the frame, [2, 2, 2]."""
+
+
+@dataclass(frozen=True, eq=False)
 class BodyFinder:
-    """Runs both models. Each result is a mask of the frame in 0..1, at the height and width `size`."""
+    """Runs both models. Their masks cover the frame, in 0..1, at the height and width `size`."""
 
     models: PeopleModels
 
-    def outline(self, source: Canvas, head: HeadPlace, size: tuple[int, int]) -> Plane | None:
+    def find(self, source: Canvas, head: HeadPlace, size: tuple[int, int]) -> Body | None:
         """The body that belongs to a head, or None if it isn't found."""
         to_frame = View.over((0, 0, *source.size[::-1]), size).matrix
         hips = (head.centre + head.unit * (0, _HIPS_BELOW)) * source.size[::-1]
@@ -53,7 +64,7 @@ class BodyFinder:
                 cv.circle(mask, (x, y), _FOOT_PX, 1.0, cv2.FILLED)
             mask = warp_affine(mask, compose(invert(view.matrix), to_frame), size, cv2.BORDER_CONSTANT)
             if score > _PRESENT and covers_head(mask, head):
-                found = mask
+                found = Body(mask, view.to_frame(points[_HANDS].reshape(-1, 2)).reshape(2, 2, 2))
             view = _frame_body(*view.to_frame(points[_AXIS]))
         return found
 

@@ -4,7 +4,8 @@ BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 
 (Ablavatski et al. 2020) place landmarks. Two more are used where they are installed. Face Landmarker follows
 closed lids, closed lips and lopsided mouths more closely. YuNet (Wu et al. 2023) searches a whole frame in
 one call, and also finds small faces and profiles. BlazePose (Bazarevsky et al. 2020) and MediaPipe's selfie
-segmenter outline bodies, and Intel's face-reidentification-retail-0095 embeds faces. They are optional too.
+segmenter outline bodies, MediaPipe Hands (Zhang et al. 2020) finds palms and places their landmarks, and
+Intel's face-reidentification-retail-0095 embeds faces. They are optional too.
 Every image here is float32 RGB in 0..1, and every position is a fraction of its width and height.
 """
 
@@ -34,6 +35,8 @@ MESH_SIDE = 192
 EYE_SIDE = 64
 BODY_SIDE = 256
 EMBEDDING_SIDE = 128
+PALM_SIDE = 192
+HAND_SIDE = 224
 _LANDMARKER_SIDE = 256
 
 YUNET_MULTIPLE = 32
@@ -43,10 +46,18 @@ _LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
 """Face Landmarker's mesh model in its archive."""
 _POSE = "pose_landmark_full"
 _SELFIE = "selfie_segmentation"
-_KEPT_NETWORKS = 8
+_PALM = "palm_detection_full"
+_HAND = "hand_landmark_full"
+_KEPT_NETWORKS = 10
 """Compiled networks that outlast a run. These are those of one run, since each frame shape adds a YuNet."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
 """Centres of BlazeFace's anchors."""
+_PALM_ANCHORS = np.vstack(
+    [
+        np.repeat((np.indices((cells, cells))[::-1].reshape(2, -1).T + 0.5) / cells, count, 0)
+        for cells, count in ((24, 2), (12, 6))
+    ]
+)
 
 
 class PeopleModels:
@@ -64,6 +75,7 @@ class PeopleModels:
         """The path of each model that is installed."""
         self.has_yunet = "yunet" in self.files
         self.has_bodies = _POSE in self.files and _SELFIE in self.files
+        self.has_hands = _PALM in self.files and _HAND in self.files
         self.has_embedding = EMBEDDING_GRAPH.name in self.files and EMBEDDING_WEIGHTS.name in self.files
         self.mesh_side = _LANDMARKER_SIDE if "face-landmarker" in self.files else MESH_SIDE
         """The input size of the most accurate mesh model."""
@@ -131,6 +143,21 @@ class PeopleModels:
         points, score, logits, *_ = self._run(_POSE, image)
         mask = _sigmoid(logits.reshape(BODY_SIDE, BODY_SIDE))
         return points.reshape(-1, 5)[:, :2] / BODY_SIDE, float(score.ravel()[0]), mask
+
+    def palms(self, image: Array, threshold: float) -> tuple[Array, Array]:
+        """Detections in a square image before non-maximum suppression: points, [n, 7, 2], and scores, [n].
+
+        The points are the wrist, the knuckles from the index to the little finger, and two on the thumb.
+        """
+        boxes, logits = self._run(_PALM, image)
+        scores = _sigmoid(logits.ravel())
+        found = np.flatnonzero(scores > threshold)
+        return boxes[0, found, 4:].reshape(-1, 7, 2) / PALM_SIDE + _PALM_ANCHORS[found, None], scores[found]
+
+    def hand(self, image: Array) -> tuple[Array, float]:
+        """The landmarks of the upright hand in a square image, [21, 3], and the score that it is one."""
+        points, score, *_ = self._run(_HAND, image)
+        return points.reshape(-1, 3) / HAND_SIDE, float(score.ravel()[0])
 
     def selfie(self, image: Array) -> Array:
         """The mask of the people in a square image, [h, w]."""

@@ -18,7 +18,7 @@ from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse_head
 from scenivid.perception.faces.headwear import find_headwear
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
-from scenivid.perception.faces.roster import KnownPerson, match_person
+from scenivid.perception.faces.roster import RosterEntry, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
@@ -94,9 +94,11 @@ class PeopleTracker:
 
     models: PeopleModels
     parser: Parser
-    roster: Sequence[KnownPerson] = ()
+    roster: Sequence[RosterEntry] = ()
     """The people of the whole video, if it has been surveyed."""
     most_faces: int = MOST_FACES
+    examines_hats: bool = False
+    """Whether a new head gets closer views, as a photograph needs. In a video, later frames serve."""
 
     def track(
         self,
@@ -126,7 +128,7 @@ class PeopleTracker:
                 parts = exclude_faces(parts, track.face, (one.face for one in tracks if one.has_mesh))
             seen = carry_observation(before.faces.get(track.number), track, parts)
             heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
-            if track.number not in before.faces:
+            if self.examines_hats and track.number not in before.faces:
                 seen = replace(seen, headwear=find_headwear(self.parser, head))
             faces[track.number] = observe(self.models, seen, head, handover, now.elapsed_s, now.step)
         places = {

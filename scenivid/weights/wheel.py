@@ -130,6 +130,12 @@ FACES = Wheel(
         "mediapipe/modules/selfie_segmentation/selfie_segmentation.tflite": (
             "9ee168ec7c8f2a16c56fe8e1cfbc514974cbbb7e434051b455635f1bd1462f5c"
         ),
+        "mediapipe/modules/palm_detection/palm_detection_full.tflite": (
+            "1b14e9422c6ad006cde6581a46c8b90dd573c07ab7f3934b5589e7cea3f89a54"
+        ),
+        "mediapipe/modules/hand_landmark/hand_landmark_full.tflite": (
+            "11c272b891e1a99ab034208e23937a8008388cf11ed2a9d776ed3d01d0ba00e3"
+        ),
     },
 )
 WHEELS = (REDRAW, FACES)

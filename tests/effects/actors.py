@@ -123,6 +123,8 @@ class Studio:
     """Films actors, and takes the place of the models."""
 
     has_bodies = False
+    has_embedding = False
+    has_hands = False
     mesh_side = 256
 
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):

@@ -11,7 +11,7 @@ from actors import Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.anime.character_choices import CharacterChoices, Design
-from scenivid.anime.faces.casting import cast_design, choose_design
+from scenivid.anime.faces.design_choice import cast_design, choose_design
 from scenivid.anime.faces.eye_designs import DESIGNS, mix_designs
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
 

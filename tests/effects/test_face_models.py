@@ -103,7 +103,8 @@ def outline(monkeypatch, score=1.0, logit=9.0):
     source = frame_with_spot((256, 512), 200, 100)
     source.luma[96:104, 200:260] = 1
     head = HeadPlace(np.array([200 / 512, 100 / 256]), 256 / 24 / np.array([512, 256]))
-    return BodyFinder(models).outline(source, head, (128, 256)), crops
+    body = BodyFinder(models).find(source, head, (128, 256))
+    return body and body.mask, crops
 
 
 def test_the_pose_model_sees_a_lying_body_upright_and_its_mask_returns_to_the_frame(monkeypatch):

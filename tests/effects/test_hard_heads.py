@@ -36,6 +36,12 @@ def rig(studio):
     return FaceRig(studio.parser, studio)
 
 
+@pytest.fixture
+def no_holding(monkeypatch):
+    """A head gives up its treatment as if it moved."""
+    monkeypatch.setattr("scenivid.perception.faces.visibility._MOVED", 0)
+
+
 def draw(rig, scene):
     rig(scene)
     return scene.result.read()
@@ -134,12 +140,13 @@ def test_a_face_amid_skin_or_fur_is_a_person_only_with_an_eye(studio, has_eyes):
     assert len(rig.people.persons) == has_eyes
 
 
+@pytest.mark.usefixtures("no_holding")
 def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studio):
     levels = []
     for frame in range(12):
         turning = Actor(x=55 + 2 * (frame % 2), unit=20, presence=-10 if frame else 20)
         rig(studio.scene(turning, Actor(x=135, unit=24)))
-        doubtful, redrawn = map_heads(rig.people, (200, 200), NOBODY)
+        doubtful, redrawn = map_heads(rig.people, rig.labels, (200, 200), NOBODY)
         assert (doubtful[45, 60], redrawn[45, 60], doubtful[95, 27]) == (0, 1, 0)
         levels.append(doubtful[45, 27])
     assert (levels[0], levels[-1]) == (0, 1) and np.diff(levels).max() < 0.5
@@ -149,7 +156,7 @@ def test_a_face_that_only_the_parser_finds_keeps_its_filmed_features(rig, studio
     rig(studio.scene(Actor(x=135, unit=24)))
     faces = np.zeros(NOBODY.size, np.float32)
     faces[35:55, 15:30] = faces[38:55, 60:75] = 1
-    doubtful, _ = map_heads(rig.people, (200, 200), replace(NOBODY, faces=faces))
+    doubtful, _ = map_heads(rig.people, rig.labels, (200, 200), replace(NOBODY, faces=faces))
     assert (doubtful[45, 22], doubtful[45, 67], doubtful[90, 22]) == (1, 0, 0)
 
 
@@ -193,6 +200,7 @@ def lengths_of_runs(values):
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.usefixtures("no_holding")
 def test_a_head_keeps_each_treatment_and_each_eye_for_half_a_second(rig, studio, monkeypatch, seed):
     monkeypatch.setattr("scenivid.perception.faces.tracking._COASTING_FRAMES", 0)
     random = np.random.default_rng(seed)
@@ -240,6 +248,7 @@ def test_a_blurred_head_gets_no_eyes_even_if_both_models_guess_them(rig, studio,
     assert (count_eyes(rig), count_eyes(blurred)) == (2, 0)
 
 
+@pytest.mark.usefixtures("no_holding")
 def test_an_eye_outlasts_a_short_doubt_of_the_detector_but_not_a_long_one(rig, studio):
     counts = []
     for frame, time_s in enumerate([0, 0.5, 3]):
@@ -247,6 +256,15 @@ def test_an_eye_outlasts_a_short_doubt_of_the_detector_but_not_a_long_one(rig, s
         rig(replace(studio.scene(replace(MESHLESS, x=100 + 2 * frame)), time_s=time_s))
         counts.append(count_eyes(rig))
     assert counts == [2, 2, 0]
+
+
+@pytest.mark.parametrize(("turn", "stays"), [(0.0, True), (0.15, False)])
+def test_a_treatment_holds_while_the_head_hardly_moves(rig, studio, turn, stays):
+    for frame in range(10):
+        studio.detects_eyes = frame == 0
+        actor = replace(MESHLESS, x=100 + frame % 2, yaw=turn * (frame % 3), jaw=2 * turn * (frame % 2))
+        rig(replace(studio.scene(actor), time_s=frame / 2))
+    assert rig.people.faces[0].visibility.drawn.on == stays
 
 
 def test_an_eye_without_measured_lids_is_narrower(studio):

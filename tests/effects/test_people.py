@@ -15,9 +15,11 @@ from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import View, follow
+from scenivid.perception.faces import facial_hair
 from scenivid.perception.faces.detection import is_worth_searching, tiles_due
 from scenivid.perception.faces.head import LIP_MARGIN
 from scenivid.perception.faces.landmarks import with_eyes
+from scenivid.perception.labels.label_map import Label
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, MOUTH
 
@@ -193,12 +195,12 @@ def test_a_large_face_without_landmarks_keeps_the_lines_of_its_features_but_none
     assert scene.result.luma[100, 68:80].min() > 0.5
 
 
-@pytest.mark.parametrize(("unit", "is_drawn"), [(13, False), (20, False), (28, True)])
-def test_a_small_face_without_landmarks_is_drawn_whole_or_not_at_all(studio, unit, is_drawn):
+@pytest.mark.parametrize(("unit", "is_drawn"), [(20, False), (28, True)])
+def test_a_small_face_without_landmarks_has_an_eye_and_is_painted_only_if_it_is_drawn(studio, unit, is_drawn):
     (layer := people(studio))(scene := studio.scene(actor := Actor(unit=unit, presence=-10), grain=3))
     changed = scene.result.luma != scene.source.luma
     eye, cheek = (changed[tuple(np.int32(point[1::-1]))] for point in actor.face.points[[159, 50]])
-    assert observed(layer).is_seen and changed.any() == eye == cheek == is_drawn
+    assert observed(layer).is_seen and eye and cheek == is_drawn
 
 
 def test_the_back_of_a_head_is_not_painted_even_if_the_detector_and_the_parser_see_a_face(studio):
@@ -268,6 +270,7 @@ def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
 @pytest.mark.usefixtures("no_coasting")
 def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate, monkeypatch):
     monkeypatch.setattr("scenivid.perception.faces.eye_places.EYE", ANIMAL)  # no eyes without the mesh
+    monkeypatch.setattr("scenivid.perception.faces.visibility._MOVED", 0)
     layer, amounts = people(studio), []
     for frame in range(rate // 4 + 3):
         scene = studio.scene(Actor(x=100 + frame % 2, y=70, unit=55, presence=-10 if frame else 20))
@@ -624,11 +627,31 @@ def test_a_neck_is_drawn_only_where_the_matte_has_skin(studio, skin, has_neck):
     scene = studio.scene(actor := Actor(skin=skin), cut=True)
     planes = np.ones((4, 100, 100), np.float32)
     chin = int(actor.face.points[152, 1])
-    planes[2, chin // 2 :] = has_neck
+    planes[2, chin // 2 :], planes[3] = has_neck, 0
     people(studio)(replace(scene, matte=Matte(*planes)))
     changes = abs(scene.result.read() - scene.source.read())
     assert (changes[chin + 6 : chin + 12, 95:105].max() > 0.01) == has_neck
     assert_drawn(scene.result.luma, scene.source.luma)
+
+
+def test_a_neck_outlasts_a_matte_that_loses_its_edge_in_some_frames(studio):
+    layer, necks = people(studio), []
+    for frame in range(4):
+        planes = np.float32(np.ones((4, 100, 100)) * [[[1]], [[1]], [[1]], [[0]]])
+        planes[2, 70:, 54:] = frame % 2
+        layer(replace(studio.scene(Actor(), cut=True), matte=Matte(*planes)))
+        necks.append(layer.labels.maps[0][Label.NECK])
+    assert necks[0].max() > 0.9 and np.ptp(necks, axis=0).max() < 0.1
+
+
+@pytest.mark.parametrize(("overhang", "is_hidden"), [(0.0, False), (1.0, True)])
+def test_a_long_moustache_hangs_in_front_of_the_mouth(studio, monkeypatch, overhang, is_hidden):
+    measure = facial_hair._measure
+    monkeypatch.setattr(facial_hair, "_measure", lambda *a, **k: replace(measure(*a, **k), overhang=overhang))
+    actor = Actor(y=70, unit=55, wears="moustache", jaw=0.25, teeth=1)
+    image = drawn(people(studio), studio, actor)
+    x, y = np.int32(actor.face.points[13, :2])
+    assert (image[y + 2, x + 8].mean() < 0.35) == is_hidden
 
 
 def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):

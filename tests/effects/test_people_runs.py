@@ -72,7 +72,7 @@ def test_both_models_of_bodies_tell_a_portrait_from_a_wall():
     finder = BodyFinder(PeopleModels(core(), wheel.FACES.folder, wheel.find_optional(wheel.FACES)))
     source = to_canvas(np.pad(PORTRAITS[:, :320], ((80, 0), (0, 240), (0, 0)), constant_values=200))
     head = HeadPlace(np.array([160 / 560, 250 / 400]), 75 / np.array([560, 400]))
-    for mask in finder.outline(source, head, (40, 56)), finder.segment(source, (40, 56)):
+    for mask in finder.find(source, head, (40, 56)).mask, finder.segment(source, (40, 56)):
         assert mask[20:30, 13:19].min() > 0.9 and mask[:25, 42:].max() < 0.1
 
 

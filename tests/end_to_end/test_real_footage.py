@@ -17,18 +17,14 @@ LIMITS = {"flicker": 2, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
 
 @pytest.mark.parametrize("style", ["anime", "scene"])
 @pytest.mark.parametrize("clip", ["fixed-camera", "hand-held"])
-def test_a_drawing_neither_flickers_nor_drifts_nor_lags(clip, style, run_in_base, tmp_path, request):
+def test_a_drawing_neither_flickers_nor_drifts_nor_lags(clip, style, run_in_base, tmp_path):
     source, result = REFERENCES / f"{clip}.mp4", tmp_path / "out.mp4"
     error, _ = run_in_base("stylize", source, result, {"style": style, "precision": "fp32", "crf": 0})
     assert error is None, error
     report = evaluate_flicker(source, result, quick=True, device="cpu")
     assert report.fault is None
-    for key in "flicker", "drift", "trailing":
-        assert report.value(key) <= LIMITS[key], report.verdict
-    if (clip, style) == ("fixed-camera", "anime"):
-        reason = "a drawn jaw moves farther over a plain neck than the optical flow does"
-        request.applymarker(pytest.mark.xfail(reason=reason, raises=AssertionError, strict=True))
-    assert report.value("drift_worst") <= LIMITS["drift_worst"], report.verdict
+    for key, limit in LIMITS.items():
+        assert report.value(key) <= limit, report.verdict
 
 
 def test_most_popping_is_removed_when_every_frame_is_drawn(run_in_base, tmp_path):

@@ -12,7 +12,7 @@ from scenivid.perception import people_tracker
 from scenivid.perception.faces import traits
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.appearance import CUES, Appearance
-from scenivid.perception.faces.roster import KnownPerson, group_views, match_person
+from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
 from scenivid.perception.person import HeadPlace, Person, Recognition
 
 SCALES = np.array(list(CUES.values()))
@@ -29,7 +29,7 @@ def at(place, face=None, clarity=1.0):
 
 
 def roster(*views):
-    return [KnownPerson((view,)) for view in views]
+    return [RosterEntry((view,)) for view in views]
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_missing_hues_do_not_count_as_agreement():
 
 
 def test_an_embedding_is_never_printed():
-    assert "0.123" not in repr(KnownPerson((replace(at(0), embedding=np.full(4, 0.123)),)))
+    assert "0.123" not in repr(RosterEntry((replace(at(0), embedding=np.full(4, 0.123)),)))
 
 
 def test_a_face_is_embedded_less_and_less_often_and_not_once_it_is_recognized():

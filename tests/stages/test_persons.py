@@ -16,7 +16,6 @@ from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
 from scenivid.anime.faces.cast import Role
-from scenivid.anime.paints.matte import doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
@@ -26,14 +25,16 @@ from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
+from scenivid.perception.bodies import Body
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
-from scenivid.perception.faces.detection import FaceDetection
 from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.head import COARSE_GRID, Head
+from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.visibility import Visibility
+from scenivid.perception.labels.labeller import Labeller, _find_surroundings
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
-from scenivid.perception.people_tracker import People
+from scenivid.perception.people_parser import BACKGROUND, FACE, MOUTH, SKIN
 from scenivid.perception.person import HeadPlace, Person, assign_heads
 from scenivid.pixels import Clip
 from scenivid.stages.batches import Batch
@@ -68,27 +69,36 @@ class Figure:
         return self.shade * skin_colour(self.tone)
 
 
+def place_face(x):
+    matrix = np.array([[UNIT, 0, x], [0, UNIT, FACE_Y]], float)
+    return SimpleNamespace(centre=matrix[:, 2], unit=UNIT, roll=0.0, matrix=matrix)
+
+
 class Shot:
     def __init__(self, margin=1.0, automatic=True, **options):
         self.margin, self.number = margin, 0
         self.visibility = REDRAWN
         self.role = 0 if "roles" in options else None
         backend = SimpleNamespace(upload=lambda images: images[0])
-        self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic, self), **options)
+        mixer = PaintMixer(self.estimate, automatic)
+        self.stage = FollowPersons(backend, self, mixer, labeller=Labeller(self), **options)
 
     def track(self, before, canvas, time_s, motion, matte, handover):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
-        found = {one.x: FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 1.0) for one in self.found}
+        found = {one.x: place_face(one.x) for one in self.found}
         places = {number: HeadPlace.of(face, SIZE) for number, face in found.items()}
+        parts = np.zeros((MOUTH + 1, 48, 48), np.float32)
+        heads = {number: Head(face, canvas, parts, COARSE_GRID) for number, face in found.items()}
+        visibility = replace(self.visibility, skin=Fader(True, 1.0))
         faces = {
-            number: SimpleNamespace(
-                is_seen=True, replaced=0.0, visibility=self.visibility, track=FaceTrack(number, face)
-            )
+            number: Observation(FaceTrack(number, face), parts, None, visibility)
             for number, face in found.items()
         }
         now = before.advance_clock(time_s)
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
-        return replace(now, faces=faces, persons=[replace(one, role=self.role) for one in persons])
+        return replace(
+            now, faces=faces, heads=heads, persons=[replace(one, role=self.role) for one in persons]
+        )
 
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
@@ -97,8 +107,8 @@ class Shot:
         """Everybody, without the sofas."""
         return self.masks[1] * (1 - self.sofas[::2, ::2])
 
-    def outline(self, source, head, size):
-        return self.segment(source, size)
+    def find(self, source, head, size):
+        return Body(self.segment(source, size), np.zeros((0, 2, 2)))
 
     def film(self, *figures, light=1.0, frames=1, **fields):
         self.figures = figures
@@ -231,7 +241,7 @@ def test_a_profile_that_keeps_its_filmed_features_is_painted_from_the_first_fram
 
 def test_the_first_votes_follow_each_other_closely():
     shot = Shot()
-    votes = [shot.film(Figure(), frames=RATE_HZ).stage.state().paints.votes for _ in range(3)]
+    votes = [shot.film(Figure(), frames=RATE_HZ).stage.state().cast.labels.false_skin.votes for _ in range(3)]
     assert votes[0] >= 5 and votes[2] - votes[1] <= 3
 
 
@@ -251,16 +261,19 @@ def test_light_skin_in_dim_light_that_is_taken_for_a_medium_tone_is_not_painted_
 def test_a_restored_stage_votes_in_the_same_frames(tmp_path):
     figure = Figure(sofa=(0.3, 0.2, 0.1))
     shot, restored = (Shot().film(figure, frames=3) for _ in range(2))
-    save_states(shot.stage.state().paints, tmp_path / "state")
-    restored.stage.restore(replace(shot.stage.state(), paints=load_states(tmp_path / "state")))
-    states = [vars(one.film(figure, frames=7).stage.state().paints.false_skin) for one in (shot, restored)]
+    state = shot.stage.state()
+    save_states(state.cast.labels, tmp_path / "state")
+    restored.stage.restore(replace(state, cast=replace(state.cast, labels=load_states(tmp_path / "state"))))
+    states = [
+        vars(one.film(figure, frames=7).stage.state().cast.labels.false_skin) for one in (shot, restored)
+    ]
     np.testing.assert_equal(*states)
     assert states[0]["against"].max() > 2
 
 
 def test_without_the_models_of_bodies_the_matte_is_trusted():
     shot = Shot()
-    shot.stage.mixer = replace(shot.stage.mixer, bodies=None)
+    shot.stage.labeller = Labeller()
     frame = shot.film(Figure(sofa=(0.3, 0.2, 0.1)), frames=2).frame
     assert frame.mattes[0].skin[70, 100] == 1 and frame.paints.skin.opacity.max() == 1
 
@@ -272,15 +285,8 @@ def test_a_sallow_hand_gets_the_hue_of_the_face():
     assert np.abs(face - hand).max() < 0.01
 
 
-def test_a_neck_stays_skin_whatever_its_colour():
-    people = People((Person(0, HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))),))
-    ones = np.ones((96, 160), np.float32)
-    skin = remove_skin(Matte(ones, ones, ones, 0 * ones), people, SIZE, ones).skin
-    assert (skin[36, 80], skin[36, 92]) == (1, 0)
-
-
 @pytest.mark.parametrize(("part", "stays"), [(SKIN, 1), (BACKGROUND, 0)])
-def test_a_table_below_a_chin_is_not_spared_as_a_neck(part, stays):
+def test_the_crop_votes_against_a_table_below_a_chin(part, stays):
     place = HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))
     face = SimpleNamespace(matrix=np.array([[UNIT, 0, 160], [0, UNIT, 38.0]]))
     parts = np.zeros((FACE + 1, 48, 48), np.float32)
@@ -289,8 +295,7 @@ def test_a_table_below_a_chin_is_not_spared_as_a_neck(part, stays):
     people = SimpleNamespace(persons=[person := Person(0, place)], with_faces=[(person, seen)])
     ones = np.ones((96, 160), np.float32)
     matte = Matte(ones, ones, ones, 0 * ones)
-    assert remove_skin(matte, people, SIZE, ones).skin[36, 80] == stays
-    assert find_surroundings(matte, people, SIZE)[36, [80, 100]].tolist() == [1 - stays, 0]
+    assert _find_surroundings(matte, people, SIZE)[36, [80, 100]].tolist() == [1 - stays, 0]
 
 
 def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():
@@ -310,26 +315,6 @@ def test_only_clothes_in_the_colour_of_the_skin_get_another_paint(tone):
     assert beige.draw()[chest] @ LUMA < 0.9 * beige.draw(painted=False)[chest] @ LUMA
     shirt, face = cv2.cvtColor(np.float32([[beige.draw()[chest], beige.face()]]), cv2.COLOR_RGB2Lab)[0]
     assert shirt[1] < face[1] - 2 and np.abs(beige.face() - blue.face()).max() < 0.03
-
-
-@pytest.mark.parametrize(
-    ("width", "level", "shirt", "stays"),
-    [
-        (20, 1.0, 0.6, False),
-        (20, 0.7, 0.1, False),
-        (20, 1.0, 0.1, True),
-        (4, 0.7, 0.6, True),
-        (80, 1.0, 0.6, True),
-    ],
-    ids=["part of a sweater", "doubtful", "large hands", "small hand", "bare chest"],
-)
-def test_a_broad_area_on_the_torso_is_skin_only_if_that_is_certain(width, level, shirt, stays):
-    skin = np.zeros((96, 160), np.float32)
-    skin[30:, 80 - width // 2 : 80 + width // 2] = level
-    image = np.float32([np.where(skin, 0.6, shirt)] * 3)
-    people = People((Person(0, HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))),))
-    matte = Matte(np.ones_like(skin), np.ones_like(skin), skin, 0 * skin)
-    assert doubt_torsos(matte, people, image).skin[64, 80] == pytest.approx(stays * level, abs=1e-4)
 
 
 def test_the_paints_at_the_border_are_not_extended_into_what_enters():

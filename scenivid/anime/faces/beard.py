@@ -19,7 +19,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.face import LIP_TOP, MOUTH_TOP, Face
 from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
@@ -42,6 +42,7 @@ _TIPS = [[57, 212], [287, 432]]  # of a narrow and of a wide one
 _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[..., None]
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
+_OVERHANG = (0.02, 0.08, 0.05, 0.08, 0.02)  # how far the longest reaches below the upper lip
 
 _STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
 _SPARSE = (0.0, 0.35)  # a ramp of `SkinMatte.beard` to that
@@ -74,7 +75,18 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
     if opacity := worn * form:
         shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
         shapes.add(_cover_moustache(cel, face, hair.density, hair.moustache_width), opacity * hair.moustache)
+        shapes.add(shape_overhang(cel, face, character), opacity)
     return shapes * mask
+
+
+def shape_overhang(cel: Cel, face: Face, character: Character) -> Mask:
+    """The part of a long moustache that hangs in front of the mouth."""
+    hair = character.matte.facial_hair
+    if hair is None or not (length := hair.overhang * hair.moustache * character.attire.beard):
+        return Mask()
+    top = curve(face.mesh[LIP_TOP]) - (0, _MARGIN)
+    fringe = curve(face.mesh[MOUTH_TOP]) + profile(_OVERHANG, len(top)) * (0, 1)
+    return cel.shape(between(top, lerp(top, fringe, length)))
 
 
 def parsed_share(face: Face, character: Character) -> float:

@@ -10,6 +10,7 @@ from scenivid.anime.paints.palette import Complexion
 from scenivid.perception.faces.facial_hair import FacialHair
 from scenivid.perception.faces.glasses import Rims
 from scenivid.perception.faces.traits import FaceTraits
+from scenivid.perception.labels.labeller import Labels
 from scenivid.perception.people_tracker import People
 
 
@@ -38,6 +39,7 @@ class Cast:
     """Whether their skin is repainted, which flattens the features too."""
     roles: Mapping[int, Role] = field(default_factory=dict)
     """By the number of each person who has one."""
+    labels: Labels = field(default_factory=Labels)
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)

@@ -150,14 +150,15 @@ class Cel:
             yield
             return
         assert self.clip is not None
-        rows, columns = (
-            slice(one.start // self.canvas.step, one.stop // self.canvas.step) for one in self.clip.window
-        )
-        regions = self.canvas.luma[self.clip.window], self.canvas.chroma[:, rows, columns]
-        originals = [region.copy() for region in regions]
-        yield
-        for region, original in zip(regions, originals, strict=True):
-            region += (1 - opacity) * (original - region)
+        with self._restore(self.clip.window, 1 - opacity, 1 - opacity):
+            yield
+
+    @contextmanager
+    def protect(self, mask: Mask) -> Iterator[None]:
+        """Put all that is drawn within the block behind what a mask covers now."""
+        halved = mask.values if self.canvas.step == 1 or not mask.values.size else halve(mask.values)
+        with self._restore(mask.window, mask.values, halved):
+            yield
 
     def halve(self) -> Cel:
         """A cel of half the size, on which masks are computed. The frame must have 4:2:0 chroma."""
@@ -176,7 +177,7 @@ class Cel:
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""
-        return View(compose(self.matrix, view.matrix), view.size).read(self.canvas)
+        return view.then(self.matrix).read(self.canvas)
 
     def read_luma(self, mask: Mask) -> Array:
         """The frame's luma at the pixels of a mask that isn't empty."""
@@ -210,6 +211,14 @@ class Cel:
         mask = self.image(self._to_coverage(distance))
         np.clip(mask.values, 0, 1, out=mask.values)
         return mask
+
+    def contour(self, distance: Array, widths: Array) -> Mask:
+        """The coverage of a line along the zero of a signed distance, with a width for each of its pixels."""
+        if (box := self._box_of((widths > 0) & (abs(distance) < _FAR / 2))) is None:
+            return Mask()
+        distance, widths = (self._resample(plane, box) for plane in (distance, widths))
+        outer, inner = (self._to_coverage(distance + side * widths).clip(0, 1) for side in (0.5, -0.5))
+        return Mask(*box[:2], outer - inner)
 
     def image_stencil(self, plane: Array) -> Stencil:
         """`image` as a stencil."""
@@ -257,6 +266,16 @@ class Cel:
             offsets = flow if step == 1 else np.array([halve(plane) / step for plane in flow])
             regions = planes[:, top // step : bottom // step, left // step : right // step]
             regions[:] = sample_planes(list(regions), offsets, regions.shape[1:])
+
+    @contextmanager
+    def _restore(self, window: tuple[slice, slice], *shares: Array | float) -> Iterator[None]:
+        """After the block, a share of the luma and one of the chroma return to what they were before it."""
+        rows, columns = (slice(one.start // self.canvas.step, one.stop // self.canvas.step) for one in window)
+        regions = self.canvas.luma[window], self.canvas.chroma[:, rows, columns]
+        originals = [region.copy() for region in regions]
+        yield
+        for region, original, share in zip(regions, originals, shares, strict=True):
+            region += share * (original - region)
 
     def _to_coverage(self, distance: Array) -> Array:
         return 0.5 + distance / (_RAMP * self.pixel)

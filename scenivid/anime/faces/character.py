@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from scenivid.anime.character_choices import CharacterChoices, Design
 from scenivid.anime.faces.attire import Attire
 from scenivid.anime.faces.cast import Role
-from scenivid.anime.faces.casting import cast_design
 from scenivid.anime.faces.coverage import redrawn_share
+from scenivid.anime.faces.design_choice import cast_design
 from scenivid.anime.faces.jaw import Jaw
 from scenivid.anime.faces.matte import SkinMatte, measure_matte
 from scenivid.imaging.trees import blend_leaves
@@ -22,6 +22,7 @@ from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.traits import PLAIN_TRAITS, FaceTraits
 from scenivid.perception.faces.visibility import Visibility
+from scenivid.perception.labels.label_map import LabelMap
 
 _CLOSE_UP_FROM = 110  # `Face.unit`
 _CLOSE_UP_UNTIL = 90
@@ -63,6 +64,7 @@ def update_character(
     accessories: Accessories,
     choices: CharacterChoices | None,
     head: Head,
+    labels: LabelMap,
     step: float,
     role: Role,
 ) -> Character:
@@ -94,7 +96,7 @@ def update_character(
         matte_age = before.matte_age + (not track.held)
     else:
         previous = before.matte.moved(head.grid, track.slip) if before else None
-        matte = measure_matte(head, seen, visibility, attire, previous)
+        matte = measure_matte(head, labels, seen, visibility, attire, previous)
         matte_age = 0
     jaw = matte.jaw
     if before and before.visibility.jaw_level:

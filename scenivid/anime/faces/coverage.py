@@ -5,11 +5,14 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import gaussian_blur
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
+from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import erasure_of
+from scenivid.perception.labels.label_map import Label
+from scenivid.perception.labels.labeller import Labels, paste_crop
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
 
@@ -17,8 +20,8 @@ _LEGIBLE = (32, 48)
 """A ramp of `Face.unit`. On a smaller face, neither the pen nor a trace resolves lips, rims or an ear."""
 _HEAD = (3.2, 2.2)
 """The distance from the middle of a face, in head units, over which a pixel belongs to its head."""
-_FACE = (2.0, 1.4)
-"""The same for the face itself."""
+_BEYOND_FACE = 0.25
+"""Head units by which the matte's face may exceed the label map's."""
 _UNTRACKED_SIGMA = 2.0
 _UNTRACKED = (0.05, 0.25)
 """A blur of `Matte.faces` in its pixels, and a ramp that widens the result to the chin and the ears."""
@@ -31,7 +34,7 @@ _RADIUS = (
 
 
 def traced_share(seen: Observation) -> float:
-    """How far the features that aren't drawn are traced, 0..1."""
+    """How far lines are traced other than those of the eyes, the brows and the mouth, 0..1."""
     return max(redrawn_share(seen), ramp(seen.track.face.unit, *_LEGIBLE))
 
 
@@ -40,7 +43,7 @@ def redrawn_share(seen: Observation) -> float:
     return erasure_of(seen.visibility.drawn)
 
 
-def map_heads(people: People, tracked_size: tuple[int, int], matte: Matte) -> Array:
+def map_heads(people: People, labels: Labels, tracked_size: tuple[int, int], matte: Matte) -> Array:
     """The planes of `Heads`, [2, *matte.size], for people who were tracked at another height and width."""
     size = matte.size
     to_frame = View.over((0, 0, *tracked_size[::-1]), size).matrix
@@ -55,7 +58,9 @@ def map_heads(people: People, tracked_size: tuple[int, int], matte: Matte) -> Ar
         share = redrawn_share(seen)
         np.maximum(doubtful, (seen.visibility.skin.level - share) * head, out=doubtful)
         np.maximum(redrawn, share * head, out=redrawn)
-        np.maximum(faces, share * ramp(radius, *_FACE), out=faces)
+        own = labels.maps[seen.track.number]
+        own_face = cv.dilate(own[Label.FACE, Label.FACIAL_HAIR], square_kernel(_BEYOND_FACE * own.grid.unit))
+        paste_crop(faces, share * own_face, seen, own.grid.view, tracked_size)
     if matte.faces is not None:
         others = gaussian_blur(matte.faces * (1 - faces), _UNTRACKED_SIGMA)
         np.maximum(doubtful, ramp(others, *_UNTRACKED), out=doubtful)

@@ -1,4 +1,4 @@
-"""The artwork of the four designs of eyes and brows. `casting.py` chooses one, and `eyes.py` draws it.
+"""The artwork of the four designs of eyes and brows. `design_choice.py` chooses one, and `eyes.py` draws it.
 
 An eye runs from its inner corner near x = -0.5 to its outer one near 0.5, and y points down. Lengths are in
 eye widths unless stated otherwise. Sequences run from the nose outwards, and have the same length in every

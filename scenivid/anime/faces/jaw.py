@@ -23,7 +23,8 @@ from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import BACKGROUND, FACE, FACIAL_HAIR, SKIN
+from scenivid.perception.labels.label_map import Label, LabelMap
+from scenivid.perception.people_parser import BACKGROUND
 
 _TAPER = (0, 0.05, 0.13, 0.2, 0.21, 0.16, 0.09, 0.16, 0.21, 0.2, 0.13, 0.05, 0)
 """How far the line moves inwards, ear to ear."""
@@ -40,7 +41,7 @@ _REACH = 0.09  # the usual error of the mesh's jaw
 _STEPS = np.linspace(-1, 1, 15)[:, None]  # where the edge is looked for, in that reach
 _FAINT_EDGE = 0.9  # a gradient that doesn't move the line, in log brightness per head unit
 _BEYOND = 0.14  # how far outside the jaw the neck is looked for
-_NECK = (0.4, 0.8)  # a ramp of the parser's probability of skin there
+_NECK = (0.4, 0.8)  # a ramp of its label there
 _FAR_SIDE = 0.05  # from the chin, at 0, to the ear, at 1
 _HIDES_FAR_SIDE = (0.4, 0.65)  # a ramp of the yaw; that part of the jaw then lies behind the face
 _BEHIND = np.array([0.1, _STRETCHED])[:, None, None]  # where the background is looked for, outside the jaw
@@ -77,7 +78,7 @@ class Jaw:
         )
 
 
-def measure_jaw(head: Head, before: Jaw | None, stubble: float) -> Jaw:
+def measure_jaw(head: Head, labels: LabelMap, before: Jaw | None, stubble: float) -> Jaw:
     """The strongest edge near the mesh's jaw. A polynomial fit keeps the line smooth.
 
     Args:
@@ -92,10 +93,10 @@ def measure_jaw(head: Head, before: Jaw | None, stubble: float) -> Jaw:
     fit = np.polyfit(along, (_STEPS * weights).sum(0) / weights.sum(0), 4, w=edges.max(0))
     offsets = _REACH * inwards * np.polyval(fit, along).clip(-1, 1)[:, None]
     outside = jaw + offsets - _BEYOND * inwards
-    skin, face, hair = (head.probability(part, outside) for part in (SKIN, FACE, FACIAL_HAIR))
+    skin = head.at(labels[Label.NECK, Label.FACE] + stubble * labels[Label.FACIAL_HAIR], outside)
     is_far = np.sign(head.face.yaw) * along > _FAR_SIDE
     in_view = 1 - is_far * ramp(abs(head.face.yaw), *_HIDES_FAR_SIDE)
-    neck = (in_view * ramp(skin + face + stubble * hair, *_NECK))[:, None].astype(np.float32)
+    neck = (in_view * ramp(skin, *_NECK))[:, None].astype(np.float32)
     neck = gaussian_blur(neck, _SMOOTHING)
     room = _measure_room(head)
     pinned = _find_pinned(head)

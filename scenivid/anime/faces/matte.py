@@ -1,7 +1,7 @@
 """Which pixels around a face are painted as its skin, and which of the style's lines are painted over.
 
-The parser says where the face shows. Near its border, a pixel must also have the colour of this person's
-skin, so the parser's errors don't spread the paint. Lengths are in head units, and a pair of thresholds is a
+The label map says where the face shows. Near its border, a pixel must also have the colour of this person's
+skin, so the map's errors don't spread the paint. Lengths are in head units, and a pair of thresholds is a
 ramp from 0 to 1.
 """
 
@@ -28,11 +28,12 @@ from scenivid.perception.faces.ears import Ear, update_ears
 from scenivid.perception.faces.face import LIPS
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
 from scenivid.perception.faces.glasses import Rims, update_rims
-from scenivid.perception.faces.head import FINE, Head, HeadGrid, regrid
+from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference, regrid
 from scenivid.perception.faces.make_up import find_make_up, split_patches
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAIR, HAT, MOUTH, SKIN
+from scenivid.perception.labels.label_map import Label, LabelMap
+from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAT, MOUTH
 
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
 _BEARD_SIGMA = 0.11  # a blur that joins its patches
@@ -41,8 +42,7 @@ _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, c
 _STRAND = 0.05  # the width of a lock of hair
 
 _REACH = (1.8, 2.3)  # radii of the ellipse around a face in which there is paint
-_FACE_REACH = (1.5, 1.9)  # the same for the face itself
-_BEARD_REACH = (2.2, 2.3)  # and for a beard, which fades into the style's before the grid ends
+_BEARD_REACH = (2.2, 2.3)  # the same for a beard, which fades into the style's before the grid ends
 _REACH_FADE = (1.0, 0.82)  # in those radii
 _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 
@@ -57,7 +57,6 @@ _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 
 # Colours, as differences of `Head.relative`.
 _GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
-_NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # the same for the ears and the neck
 _BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # for a beard, around its mean
 _IN_GAMUT = (1.2, 0.7)  # in multiples of those
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
@@ -176,7 +175,12 @@ class SkinMatte:
 
 
 def measure_matte(
-    head: Head, seen: Observation, visibility: Visibility, attire: Attire, before: SkinMatte | None
+    head: Head,
+    labels: LabelMap,
+    seen: Observation,
+    visibility: Visibility,
+    attire: Attire,
+    before: SkinMatte | None,
 ) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one. `visibility` is what is drawn."""
     jaw, ears = (before.jaw, before.ears) if before else (None, ())
@@ -192,65 +196,63 @@ def measure_matte(
     if glasses and attire.role.rims:
         glasses = _approach(before.glasses if before else None, attire.role.rims)
     if jaw is None or visibility.form.on:
-        jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
+        jaw = measure_jaw(head, labels, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
     zones = find_zones(head, seen.eyes, visibility, attire)
     beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
         beard = _find_beard(head, facial_hair)
         whiskers = _find_whiskers(head, facial_hair, beard, visibility) * attire.filmed_beard
-    matte = _classify(head, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
+    matte = _classify(head, labels, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
     matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
     if before is not None:
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
-    erased = _erase(head, visibility, zones, matte)
+    erased = _erase(head, labels, visibility, zones, matte)
     undrawn = (1 - erasure_of(visibility.drawn)) * (1 - zones.features) + zones.features - zones.replaced
-    undrawn *= traced_share(seen) * matte.opacity * (1 - erased) * (1 - matte.inner_beard)
+    undrawn *= matte.opacity * (1 - erased) * (1 - matte.inner_beard)
     if not undrawn.any():
         return replace(matte, erased=erased)
     undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramp(matte.visible, *_LIKELY)
     return replace(
         matte,
         erased=erased,
-        traced=undrawn * trace_features(head, attire.spared_rims * (1 - attire.dark_lenses)),
+        traced=undrawn
+        * trace_features(head, attire.spared_rims * (1 - attire.dark_lenses), traced_share(seen)),
     )
 
 
 def _classify(
-    head: Head, visibility: Visibility, zones: Zones, whiskers: Array, jaw: Jaw, dark: float
+    head: Head, labels: LabelMap, visibility: Visibility, zones: Zones, whiskers: Array, jaw: Jaw, dark: float
 ) -> SkinMatte:
     """The matte of one frame alone, with nothing erased or traced yet. `dark` is 1 for sunglasses."""
     grid = head.grid
     border = square_kernel(BORDER * grid.unit)
     extent = _extent(head, _REACH)
-    lenses = head.plane(GLASSES)
+    lenses = np.minimum(head.plane(GLASSES), labels[Label.CLOTHES])
+    visible = (labels[Label.FACE, Label.FACIAL_HAIR] + lenses) * (1 - head.thin_objects)
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
-    facial = head.plane(FACE) + lenses * zones.inside * (1 - dark) * max(
+    facial = labels[Label.FACE] + lenses * zones.inside * (1 - dark) * max(
         part.level for part in visibility.features
     )
-    bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
-    # Beyond the face, what has another hue may be a scarf, or someone else.
-    akin = blur_within(ramp(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
-    extent *= np.maximum(facial * _extent(head, _FACE_REACH), ramp(akin, *_LIKELY))
+    bare = (facial + labels[Label.NECK]) * (1 - head.thin_objects)
 
-    in_gamut = ramp(_length(head.relative, _GAMUT), *_IN_GAMUT)
+    in_gamut = ramp(measure_difference(head.relative, _GAMUT), *_IN_GAMUT)
     # Below the eyes, a lamp may give half of the face any colour.
     cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
     sure = ramp(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
     if visibility.form.level:
         sure *= 1 - visibility.form.level * reduce(np.maximum, [*head.eye_zones, head.lip_zone])
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
-    unlike = _length(head.relative - nearby, _TOLERANCE)
+    unlike = measure_difference(head.relative - nearby, _TOLERANCE)
     skin = ramp(gaussian_blur(ramp(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramp(bare, *_POSSIBLE)
     if undrawn := 1 - erasure_of(visibility.mouth):  # filmed lips and teeth stay
         skin *= 1 - undrawn * ramp(head.plane(MOUTH), *_SHOWS)
     plausible = ramp(unlike, *_BLEMISH)
-    interior = ramp(cv.erode(head.visible, border), *_LIKELY)
+    interior = ramp(cv.erode(visible, border), *_LIKELY)
     interior *= reduce(np.maximum, [plausible * ramp(facial, *_LIKELY), zones.replaced, whiskers])
     bare *= reduce(np.maximum, [plausible, in_gamut, ramp(head.brightness, *_HUELESS)])
     bare = np.minimum(bare + whiskers, 1)
     bare = cv.erode(bare, square_kernel(BORDER * grid.unit / 2))
-    hair = head.plane(HAIR)
     light = nearby[..., 0]
     lit = sure * in_gamut * facial * ramp(abs(head.brightness - light), *_PLAIN)
     excess = float(lerp(*_LIT_EXCESS, visibility.form.level))
@@ -264,13 +266,13 @@ def _classify(
     return SkinMatte(
         grid=grid,
         mesh=head.face.mesh,
-        visible=ramp(head.visible, *_SHOWS),
+        visible=ramp(visible, *_SHOWS),
         bare=gaussian_blur(bare, FINE),
         skin=skin,
         opacity=extent,
         whiskers=whiskers,
         beard=np.zeros_like(skin),
-        unhidden=cv.dilate(ramp(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
+        unhidden=cv.dilate(ramp(visible + head.plane(BACKGROUND), *_SHOWS), border),
         make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
         colours=head.divide_by_skin(head.source),
         interior=interior,
@@ -278,8 +280,9 @@ def _classify(
         traced=np.zeros_like(skin),
         dulled=_find_dulled_skin(head, visibility, zones),
         rims=zones.rims,
-        hair=ramp(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
-        glossy=ramp(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
+        hair=ramp(labels[Label.HAIR] + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        glossy=ramp(cv.erode(labels[Label.HAIR], border), *_SURE)
+        * ramp(labels[Label.HAIR].mean(), *_FULL_HAIR),
         lit=lit,
         light=light - paint,
         key=key,
@@ -291,7 +294,6 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
     """Borders ignore noise but follow a large change at once, and the light changes slowly."""
     return replace(
         seen,
-        visible=_filter(before.visible, seen.visible),
         bare=_filter(before.bare, seen.bare),
         skin=_filter(before.skin, seen.skin),
         opacity=lerp(before.opacity, seen.opacity, _SLOW),
@@ -300,7 +302,6 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         dulled=_filter(before.dulled, seen.dulled) * seen.visible,
         make_up=lerp(before.make_up, _filter(before.make_up, seen.make_up), _SLOW) * seen.visible,
         beard=_filter(before.beard, seen.beard),
-        unhidden=_filter(before.unhidden, seen.unhidden),
         hair=_filter(before.hair, seen.hair),
         glossy=lerp(before.glossy, seen.glossy, _SLOW),
         lit=lerp(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
@@ -309,7 +310,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
     )
 
 
-def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -> Array:
+def _erase(head: Head, labels: LabelMap, visibility: Visibility, zones: Zones, matte: SkinMatte) -> Array:
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     if not visibility.has_features:
         return matte.erased
@@ -323,14 +324,14 @@ def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -
     chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramp(matte.bare, *_LIKELY)
     erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
     if any(ear.erasure for ear in matte.ears):
-        erased = np.maximum(erased, _find_inner_ears(head, matte) * erasure_of(visibility.form))
+        erased = np.maximum(erased, _find_inner_ears(head, labels, matte) * erasure_of(visibility.form))
     return np.asarray(erased)
 
 
-def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
+def _find_inner_ears(head: Head, labels: LabelMap, matte: SkinMatte) -> Array:
     grid = head.grid
     inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
-    skin = cv.erode(head.plane(SKIN, FACE), square_kernel(BORDER * grid.unit / 2))
+    skin = cv.erode(labels[Label.NECK, Label.FACE], square_kernel(BORDER * grid.unit / 2))
     return np.asarray(inner * ramp(skin, *_LIKELY) * ramp(head.brightness, *_EARPHONE))
 
 
@@ -338,7 +339,9 @@ def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
     """The parser's beard without the lips, and without cheeks that are nearer to the skin's colour."""
     grid = head.grid
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    likeness = _length(head.relative, _BEARD_GAMUT) / (np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3)
+    likeness = measure_difference(head.relative, _BEARD_GAMUT) / (
+        np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3
+    )
     beard = blur_within(head.beard * ramp(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit)
     lips = cv.dilate(head.mouth, square_kernel(BORDER * grid.unit / 2))
     return np.asarray(ramp(beard, *_HAIRY) * ramp(head.visible - lips, *_SHOWS))
@@ -347,7 +350,7 @@ def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
 def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
     """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    marked = ramp(beard, *_POSSIBLE) * ramp(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    marked = ramp(beard, *_POSSIBLE) * ramp(measure_difference(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
     lower_face = head.grid.zone(head.face.outline) * ramp(head.grid.points[..., 1], *_BEARD_FROM)
     whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
         head, _BEARD_REACH
@@ -378,10 +381,6 @@ def _filter(old: Array, new: Array) -> Array:
         return old
     change *= follow_share(gaussian_blur(size, FINE), _SLACK)
     return np.asarray(old + change)
-
-
-def _length(vectors: Array, units: Array) -> Array:
-    return np.asarray(np.sqrt(cv.transform(vectors * vectors, units[None] ** -2)))
 
 
 def _approach(before: Tree | None, known: Tree) -> Tree:

@@ -90,7 +90,6 @@ def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
     saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
     shade = _mix_shade(skin, saturation)
-    line = skin * lerp(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * lerp(
         1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)
     )
@@ -99,12 +98,17 @@ def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
         shade,
         _measure_hair(styled, matte.glossy) if matte.facial_hair else None,
         _measure_hair(styled, matte.inner_beard) if matte.facial_hair else None,
-        line,
+        mix_line(skin),
         skin * _INK,
         white,
         np.minimum(white * _HIGHLIGHT, 1),
         saturation,
     )
+
+
+def mix_line(skin: Array) -> Array:
+    """The colour of the lines on a skin."""
+    return np.asarray(skin * lerp(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN)))
 
 
 def _measure_hair(styled: Array, plane: Array) -> Array | None:

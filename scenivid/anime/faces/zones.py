@@ -115,10 +115,14 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
     return Zones(inside, np.maximum(features, redrawn), np.maximum(replaced, redrawn), eyes, spared)
 
 
-def trace_features(head: Head, glasses: float) -> Array:
-    """The darkness of the filmed features, 0..1. Those that the parser sees show however faint they are."""
+def trace_features(head: Head, glasses: float, detail: float) -> Array:
+    """The darkness of the filmed features, 0..1. Those that the parser sees show however faint they are.
+
+    Args:
+        detail: how far the other lines are traced too.
+    """
     depth = float(np.interp(head.face.unit, _TRACE_UNITS, _TRACE_DEPTHS))
-    lines = ramp(head.valleys, _TRACE_FROM * depth, depth)
+    lines = detail * ramp(head.valleys, _TRACE_FROM * depth, depth)
     valleys = head.valleys * ramp(head.plane(EYE) + glasses * head.plane(GLASSES), *_POSSIBLE)
     deepest = gaussian_blur(cv.dilate(valleys, square_kernel(_FEATURE_REACH * head.grid.unit)), FINE)
     shapes = ramp(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)

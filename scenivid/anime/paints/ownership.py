@@ -11,14 +11,15 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.anime.paints.painted import PaintedPerson
+from scenivid.anime.paints.painted import PersonPaints
 from scenivid.imaging.filters import square_kernel
-from scenivid.imaging.geometry import Array, follow, lerp
+from scenivid.imaging.geodesic import shorten_distances
+from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import kernel
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.masks import measure_gain
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
@@ -49,14 +50,8 @@ _TOUCHED = (0.2, 0.6)
 """The same for the masks of `erase_skin`."""
 _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
-_BLACK = 0.004
-"""Added to two frames before they are divided."""
-_STEADY_LIGHT = 0.004
-"""A relative change of the brightness that is only noise."""
 _LEAST_LOG_ODDS = -30
 """Smaller odds would be subnormal numbers, which are slow."""
-_SWEEPS = 4
-"""Alternately down and up. Four follow a bent arm."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -69,19 +64,9 @@ class PaintMap:
     """As `Paints.of` takes them."""
 
     @classmethod
-    def of(cls, persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> PaintMap:
+    def of(cls, persons: Sequence[PersonPaints], matte: Matte, image: Plane) -> PaintMap:
         """Map a frame on its own."""
         return cls(image, _map_paints(persons, matte, image))
-
-    @property
-    def skin_opacity(self) -> Plane:
-        """[h, w]."""
-        return np.asarray(self.planes[0])
-
-    @property
-    def filmed_skin(self) -> Plane:
-        """The RGB of each owner's face, [3, h, w]."""
-        return self.planes[1:4]
 
     def carry(self, image: Plane, motion: PlaneMotion | None) -> tuple[PaintMap, float]:
         """Warp the map onto the next frame. Also return the factor by which most of that has brightened."""
@@ -89,8 +74,7 @@ class PaintMap:
         if motion is not None:
             sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
             planes = sampler.linear_planes(list(planes))
-        gain = float(follow(1.0, np.median((image.mean(0) + _BLACK) / (planes[0] + _BLACK)), _STEADY_LIGHT))
-        return PaintMap(image, planes[1:]), gain
+        return PaintMap(image, planes[1:]), measure_gain(planes[0], image.mean(0))
 
     def relight(self, filmed: float, paints: float) -> PaintMap:
         """Multiply the filmed colours and the paints by these factors."""
@@ -103,11 +87,11 @@ class PaintMap:
             cv.dilate(ramp(resize(one, self.image.shape[1:]), *_TOUCHED), square_kernel(1))
             for one in (rejected, kept)
         )
-        opacity = self.skin_opacity * (1 - erased * (1 - spared))
+        opacity = self.planes[0] * (1 - erased * (1 - spared))
         return PaintMap(self.image, np.array([opacity, *self.planes[1:]]))
 
     def update(
-        self, persons: Sequence[PaintedPerson], matte: Matte, share: float, motion: PlaneMotion | None
+        self, persons: Sequence[PersonPaints], matte: Matte, share: float, motion: PlaneMotion | None
     ) -> PaintMap:
         """Replace a share of a map that was carried to this frame, and all that has entered the frame."""
         entered = 0.0 if motion is None else resize(motion.entered, self.image.shape[1:])
@@ -115,7 +99,7 @@ class PaintMap:
         return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), shares))
 
 
-def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> Plane:
+def _map_paints(persons: Sequence[PersonPaints], matte: Matte, image: Plane) -> Plane:
     cost = _GAP + (1 - _GAP) * resize(matte.subjects, image.shape[1:])
     distances = np.array([_measure_distances(person.place, cost) for person in persons])
     levels = np.log(image + np.float32(_FLARE))
@@ -155,23 +139,7 @@ def _measure_distances(place: HeadPlace, cost: Plane) -> Array:
     )
     radii = np.sqrt(np.add.outer(y * y, x * x, dtype=np.float32))
     distances = _GAP * np.maximum(radii - 1, 0)
-    _shorten(distances, np.ascontiguousarray(cost / (place.unit * size).mean(), np.float32))
+    shorten_distances(
+        distances, np.ascontiguousarray(cost / (place.unit * size).mean(), np.float32), _DOWNWARDS
+    )
     return np.asarray(distances - distances.min())
-
-
-@kernel
-def _shorten(distances: Plane, cost: Plane) -> None:
-    """Replace each distance by that of the cheapest path from any other pixel, with raster scans."""
-    height, width = cost.shape
-    for sweep in range(_SWEEPS):
-        downwards = sweep % 2 == 0
-        vertical = _DOWNWARDS if downwards else 1.0
-        for index in range(1, height):
-            y = index if downwards else height - 1 - index
-            row, before = distances[y], distances[y - 1 if downwards else y + 1]
-            for x in range(width):
-                row[x] = min(row[x], before[x] + vertical * cost[y, x])
-            for x in range(1, width):
-                row[x] = min(row[x], row[x - 1] + cost[y, x])
-            for x in range(width - 2, -1, -1):
-                row[x] = min(row[x], row[x + 1] + cost[y, x])

@@ -22,7 +22,7 @@ the worse error, so darkening has no limit."""
 
 
 @dataclass(frozen=True, eq=False)
-class PaintedPerson:
+class PersonPaints:
     """The colours of somebody whose face has been measured."""
 
     place: HeadPlace
@@ -39,12 +39,12 @@ class PaintedPerson:
         """The factor of the paints. Even in a flash, they are no brighter than in daylight."""
         return min(float(self.swatches.brightness[0]), 1.0)
 
-    def follow(self, person: Person) -> PaintedPerson:
+    def follow(self, person: Person) -> PersonPaints:
         """Take over what the tracker says about the next frame."""
         target = replace(self.target, presence=np.array([person.presence]))
         return replace(self, place=person.place, views=(1 - person.doubt) * self.views, target=target)
 
-    def relight(self, gain: float) -> PaintedPerson:
+    def relight(self, gain: float) -> PersonPaints:
         """Follow a change of the whole frame's brightness at once, as in a fade."""
         swatches, target = (
             replace(one, filmed=gain * one.filmed, brightness=gain * one.brightness)
@@ -52,7 +52,7 @@ class PaintedPerson:
         )
         return replace(self, swatches=swatches, target=target)
 
-    def settle(self, elapsed_s: float, handed_over: float) -> PaintedPerson:
+    def settle(self, elapsed_s: float, handed_over: float) -> PersonPaints:
         """Move the swatches towards their target, by at least the share `handed_over`."""
         slow, fast = (
             blend_leaves(self.swatches, self.target, max(approach_share(elapsed_s, time_s), handed_over))

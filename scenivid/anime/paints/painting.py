@@ -10,25 +10,20 @@ import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
-from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.anime.paints.heads import FilmedHead, measure_head
-from scenivid.anime.paints.matte import add_faces, doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.ownership import PaintMap
-from scenivid.anime.paints.painted import PaintedPerson
+from scenivid.anime.paints.painted import PersonPaints
 from scenivid.anime.paints.palette import Complexion, SceneLight, mix_paints
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.ramps import ramp
 from scenivid.imaging.reduced_rgb import read_rgb
-from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
-from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.faces.traits import is_clear_view
+from scenivid.perception.labels.labeller import Labels
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 
@@ -44,14 +39,6 @@ _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
 """Time constant with which a part of the frame passes from one person to another."""
-_FALSE_SKIN_S = 0.15
-"""The same with which it passes between skin and something else."""
-_VOTE_S = 0.4
-"""Time between two votes on false skin, for each person, since the pose model sees one at a time."""
-_EARLY_VOTE_S = 0.06
-"""The most time for each vote so far, so that a wrong first vote is soon outvoted."""
-_PAINTED = (0.0, 0.2)
-"""A ramp of the paint's opacity. Without any, skin may be a stranger's, and isn't compared with a face."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,43 +49,31 @@ class SourceFrame:
     canvas: Canvas
     """With square pixels."""
     matte: Matte
-    """Corrected with what is known about the people."""
+    """With the people's labels."""
     coarse: Plane
     """RGB on the grid of the paints."""
-    people: People
 
     @classmethod
-    def of(cls, clip: Clip | StoredClip, canvas: Canvas, matte: Matte, people: People) -> SourceFrame:
+    def of(cls, clip: Clip | StoredClip, canvas: Canvas, matte: Matte) -> SourceFrame:
         height, width = matte.size
         coarse = read_rgb(clip, (height // _GRID_STEP, width // _GRID_STEP))
-        matte = add_faces(doubt_torsos(matte, people, coarse), people, canvas.size)
-        return cls(clip, canvas, matte, coarse, people)
-
-    @cached_property
-    def image(self) -> Plane:
-        """RGB at the size of the matte."""
-        return read_rgb(self.clip, self.matte.size)
+        return cls(clip, canvas, matte, coarse)
 
     @cached_property
     def light(self) -> SceneLight:
-        return SceneLight.meter(self.image)
+        return SceneLight.meter(read_rgb(self.clip, self.matte.size))
 
 
 @dataclass(frozen=True, eq=False)
 class PaintState:
     """The paints of a shot after a frame."""
 
-    persons: Mapping[int, PaintedPerson] = field(default_factory=dict)
+    persons: Mapping[int, PersonPaints] = field(default_factory=dict)
     """By `Person.number`."""
     waited_s: float = _INTERVAL_S
     """Since the faces were last measured."""
     map: PaintMap | None = None
     """None if there are no persons."""
-    false_skin: FalseSkin | None = None
-    """None then too, and without the models of bodies."""
-    unvoted_s: float = 0.0
-    """Since the last vote on it."""
-    votes: int = 0
 
     @property
     def underexposure(self) -> Plane:
@@ -115,29 +90,22 @@ class PaintState:
         persons = {number: one.relight(gain) for number, one in self.persons.items()}
         first = next(iter(persons))
         paint_gain = persons[first].brightness / (self.persons[first].brightness + 1e-9)
-        false_skin = self.false_skin.carry(frame.image, motion, gain) if self.false_skin else None
-        return replace(self, persons=persons, map=carried.relight(gain, paint_gain), false_skin=false_skin)
+        return replace(self, persons=persons, map=carried.relight(gain, paint_gain))
 
-    def remove_false_skin(self, frame: SourceFrame, people: People) -> tuple[PaintState, Matte]:
-        """The paints and the matte without it. The drawing remembers a matte for seconds, but no paint."""
-        if self.map is None or self.false_skin is None:
-            return self, frame.matte
-        rejected = self.false_skin.rejected
-        painted = resize_linear(ramp(self.map.skin_opacity, *_PAINTED), frame.matte.size)
-        matte = remove_skin(frame.matte, people, frame.canvas.size, painted * rejected)
-        matte = add_faces(matte, people, frame.canvas.size)
-        return replace(self, map=self.map.erase_skin(rejected, matte.skin)), matte
+    def erase_false_skin(self, labels: Labels, matte: Matte) -> PaintState:
+        """The drawing remembers a matte for seconds, but no paint."""
+        if self.map is None or labels.false_skin is None:
+            return self
+        return replace(self, map=self.map.erase_skin(labels.false_skin.rejected, matte.skin))
 
 
 @dataclass(frozen=True, eq=False)
 class PaintMixer:
-    """Runs the models of colours and of bodies. It has no state."""
+    """Runs the model of colours. It has no state."""
 
     estimate: Callable[[Array], PersonColours]
     automatic: bool = True
     """As in `mix_paints`."""
-    bodies: BodyFinder | None = None
-    """None trusts the matte."""
 
     def step(
         self,
@@ -197,34 +165,17 @@ class PaintMixer:
             return self._map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
         paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
-        false_skin = moved.false_skin and moved.false_skin.forget(handover.content_share(elapsed_s))
-        state = PaintState(persons, waited_s, paint_map, false_skin, moved.unvoted_s + elapsed_s, moved.votes)
-        return self._check_skin(state, frame, approach_share(elapsed_s, _FALSE_SKIN_S))
+        return PaintState(persons, waited_s, paint_map)
 
     def _map_afresh(
-        self, persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float
+        self, persons: Mapping[int, PersonPaints], frame: SourceFrame, waited_s: float
     ) -> PaintState:
         paint_map = PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
-        return self._check_skin(PaintState(persons, waited_s, paint_map), frame, 1.0)
-
-    def _check_skin(self, state: PaintState, frame: SourceFrame, share: float) -> PaintState:
-        """Vote on the matte's skin if that is due. `share` is as in `FalseSkin.settle`."""
-        if state.map is None or self.bodies is None:
-            return state
-        false_skin = state.false_skin or FalseSkin.undecided(frame.image)
-        if state.unvoted_s >= min(_VOTE_S, _EARLY_VOTE_S * state.votes) * len(state.persons):
-            skin = frame.matte.skin
-            heads = [one.place for one in state.persons.values()]
-            face = np.array([resize_linear(plane, skin.shape) for plane in state.map.filmed_skin])
-            around = find_surroundings(frame.matte, frame.people, frame.canvas.size)
-            vote = take_vote(self.bodies, frame.canvas, heads, frame.matte, frame.image, face, around)
-            false_skin = false_skin.add_vote(skin, vote)
-            state = replace(state, unvoted_s=0.0, votes=state.votes + 1)
-        return replace(state, false_skin=false_skin.settle(share))
+        return PaintState(persons, waited_s, paint_map)
 
     def _measure(
-        self, known: Mapping[int, PaintedPerson], cast: Cast, frame: SourceFrame, only_new: bool = False
-    ) -> dict[int, PaintedPerson]:
+        self, known: Mapping[int, PersonPaints], cast: Cast, frame: SourceFrame, only_new: bool = False
+    ) -> dict[int, PersonPaints]:
         """The persons whose faces this frame shows."""
         return {
             person.number: self._observe(
@@ -243,14 +194,14 @@ class PaintMixer:
 
     def _observe(
         self,
-        known: PaintedPerson | None,
+        known: PersonPaints | None,
         head: FilmedHead,
         place: HeadPlace,
         light: SceneLight,
         choices: CharacterChoices | None,
         complexion: Complexion | None,
         is_confirmed: bool,
-    ) -> PaintedPerson:
+    ) -> PersonPaints:
         """Estimated paints wait until the face is confirmed, since its skin might be hair or a hand."""
         colours = head.estimate_colours(self.estimate)
         views = 1.0
@@ -263,10 +214,10 @@ class PaintMixer:
             target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
-        return PaintedPerson(place, colours, views, target, swatches)
+        return PersonPaints(place, colours, views, target, swatches)
 
 
-def _adopt(person: PaintedPerson, cast: Cast, number: int, frame: SourceFrame) -> PaintedPerson:
+def _adopt(person: PersonPaints, cast: Cast, number: int, frame: SourceFrame) -> PersonPaints:
     """Apply the user's choices to a person whom a preview takes over."""
     choices = cast.choices.get(number)
     if choices is None or not (choices.skin or choices.hair):

@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
+from scenivid.anime.faces.beard import shape_overhang
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.character import Character, update_character
@@ -13,6 +14,7 @@ from scenivid.anime.faces.eyes import draw_eyes
 from scenivid.anime.faces.features import draw_cheeks, draw_creases, draw_nose
 from scenivid.anime.faces.glasses import draw_glasses
 from scenivid.anime.faces.hair import draw_hair_shine
+from scenivid.anime.faces.hands import keep_hands
 from scenivid.anime.faces.jaw import taper_jaw
 from scenivid.anime.faces.mouth import draw_mouth
 from scenivid.anime.faces.palette import filter_skin, measure_skin, mix_palette
@@ -74,7 +76,11 @@ class Faces:
             if not scene.handover.flash:
                 self._skins = skins
         for number, (face, character) in reversed(faces.items()):  # smaller faces are farther away
-            self._draw(frame.through(face.matrix), face, character, styled[number], skins[number])
+            cel = frame.through(face.matrix)
+            head = cast.people.head(number, scene.displayed)
+            level = cast.people.faces[number].visibility.skin.level
+            with keep_hands(cel, head, cast.labels.maps[number], cast.labels.hands, level):
+                self._draw(cel, face, character, styled[number], skins[number])
             if character.visibility.has_features:
                 scene.applied("faces")
 
@@ -92,10 +98,9 @@ class Faces:
             choices = cast.choices[person.number]
             role = cast.role(person.number)
             head = people.head(number, scene.displayed)
-            if scene.matte:
-                head = head.confine_neck(scene.matte.skin)
+            labels = cast.labels.maps[number]
             characters[number] = character = update_character(
-                characters.get(number), seen, person.accessories, choices, head, people.step, role
+                characters.get(number), seen, person.accessories, choices, head, labels, people.step, role
             )
             if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
                 faces[number] = seen.track.face, character
@@ -121,7 +126,8 @@ class Faces:
         draw_creases(skin, face, character, palette)
         draw_nose(skin, face, character, palette, self._strength)
         uncovered = cel.behind(grid.region_stencil(matte.visible_edge))
-        draw_mouth(uncovered, face, character, palette, self._strength)
+        with cel.protect(shape_overhang(cel, face, character)):
+            draw_mouth(uncovered, face, character, palette, self._strength)
         draw_eyes(uncovered, face, character, palette, self._strength)
         draw_glasses(cel, face, character, palette)
         taper_jaw(cel, face, character.jaw, character.traits, self._strength * character.visibility.jaw_level)

@@ -16,8 +16,8 @@ from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframe_rendering.flow import to_grey
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.camera import STILL_PX, find_background, measure_travel, step_camera
-from scenivid.keyframes.cels.casting import Role
 from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.keyframe_choice import FigureRole
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
 from scenivid.keyframes.cels.matching import (
     match_exposure,
@@ -70,7 +70,9 @@ class _Content:
     """Where the rest of the scene differs from the plate."""
 
 
-def find_gaps(footage: Footage, background: Background, roles: Sequence[Role], frames: range) -> list[Bitmap]:
+def find_gaps(
+    footage: Footage, background: Background, roles: Sequence[FigureRole], frames: range
+) -> list[Bitmap]:
     """Return `Layout.missing` for each frame of an interval, at the `coarse_size`."""
     sampled = {*list_examined(footage, frames)[::_SAMPLING_STEP], frames[-1]}
     rows = sorted(map(frames.index, sampled))

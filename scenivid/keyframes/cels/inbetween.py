@@ -18,10 +18,10 @@ from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import ease
 from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample_inside
-from scenivid.keyframes.cels.casting import Role, Take
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import fit_colours, plan_shares
+from scenivid.keyframes.cels.keyframe_choice import FigureRole, Take
 from scenivid.keyframes.cels.lattice import Material
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import (
@@ -59,7 +59,9 @@ class _Drawing:
     heads: Plane
 
 
-def draw_role(footage: Footage, role: Role, frames: range, backdrop: Callable[[int], Bitmap]) -> list[Layer]:
+def draw_role(
+    footage: Footage, role: FigureRole, frames: range, backdrop: Callable[[int], Bitmap]
+) -> list[Layer]:
     """Return a role's layer in each frame of its interval; `backdrop` gives a frame's painted background."""
     changes = (np.flatnonzero(np.diff(role.chosen)) + 1).tolist()
     placements = [

@@ -35,10 +35,10 @@ from scenivid.keyframe_rendering.cels.layout import (
 )
 from scenivid.keyframe_rendering.storage import create_archive
 from scenivid.keyframes.cels.background import Background
-from scenivid.keyframes.cels.casting import Role, cast_roles
 from scenivid.keyframes.cels.footage import Footage, limit_detail
 from scenivid.keyframes.cels.gaps import find_gaps
 from scenivid.keyframes.cels.inbetween import draw_role
+from scenivid.keyframes.cels.keyframe_choice import FigureRole, cast_roles
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.sampled import SampledKeyframe
@@ -223,7 +223,7 @@ def _plan_frames(
             yield layout, min(float(away * wrong / np.prod(footage.size)), 1.0)
 
 
-def _measure_nearness(role: Role) -> float:
+def _measure_nearness(role: FigureRole) -> float:
     """The lowest point of a role's figures: whoever stands lower in the frame is nearer to the camera."""
     return max(float(track.figure.cel.paint.box[1, 1]) for take in role.takes for track in take)
 

@@ -28,6 +28,7 @@ _HIGHEST = [
 _ACROSS = np.linspace(0.1, 0.9, 8)[:, None, None, None]  # samples between the jaw and that edge
 _CHIN = slice(7, None)  # of the points along it
 _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
+_ON_UPPER_LIP = [73, 72, 302, 303]
 _BESIDE_MOUTH = [[216, 212], [436, 432]]
 _BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
 
@@ -91,6 +92,8 @@ class FacialHair:
     """1 if that isn't the colour of the hair on the head."""
     views: float
     """How many measurements at landmarks are averaged."""
+    overhang: float = 0.0
+    """1 if the moustache hides the upper lip."""
 
     @property
     def cut(self) -> Literal["moustache", "goatee", "full"]:
@@ -180,6 +183,7 @@ def _measure(head: Head, views: float) -> FacialHair:
         whiteness=has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE),
         is_distinct=shows * _differs_from_hair(head, colour, has_colour * saturation / skin),
         views=views,
+        overhang=ramp(float(head.probability(FACIAL_HAIR, mesh[_ON_UPPER_LIP]).mean()), *_HAIRY),
     )
 
 

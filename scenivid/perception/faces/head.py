@@ -51,7 +51,6 @@ _CERTAIN = (0.5, 0.9)  # a ramp of the parser's probability
 _FAINTEST_BEARD = 0.05  # the same below which it has found no trace of one
 _FAINTEST_MOUTH = 0.15
 _OWN_MOUTH = np.array([(0, 0.7), (1.4, 0.8)])  # an ellipse: its offset from the middle of the face, and radii
-_BELOW_EARS = (0.7, 1.1)  # a ramp of y; a mask of the whole frame is too coarse for them
 _SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
@@ -158,28 +157,23 @@ class Head:
         vars(head).update(vars(self), frame=frame)
         return head
 
-    def confine_neck(self, skin: Array) -> Head:
-        """The same head with a neck only where `skin`, a mask of the whole frame, has some too.
-
-        The parser expects a neck below every chin in its crop, and may take a collar or a table for one.
-        """
-        size = self.parts.shape[1:]
-        to_mask = invert(map_to_crop(self.face, parser_view(size[0]), self.frame.size, skin.shape))
-        y = np.linspace(*_PARSER_BOX[1::2], size[0])[:, None]
-        parts = self.parts.copy()
-        parts[SKIN] *= 1 - ramp(y, *_BELOW_EARS) * (1 - warp_affine(skin, to_mask, size))
-        head = replace(self)
-        vars(head).update(vars(self), parts=parts)  # no cached plane depends on that class
-        return head
+    def to_head(self, points: Array) -> Array:
+        """Points of the frame in head coordinates."""
+        return map_points(invert(self.face.matrix), points)
 
     def read(self, view: View, border: int = cv2.BORDER_REPLICATE) -> Array:
         """The frame on a grid that is given in head coordinates, RGB."""
-        return View(compose(self.face.matrix, view.matrix), view.size).read(self.frame, border)
+        return view.then(self.face.matrix).read(self.frame, border)
+
+    @cached_property
+    def view(self) -> View:
+        """The grid on the frame."""
+        return self.grid.view.then(self.face.matrix)
 
     @cached_property
     def source(self) -> Array:
         """The frame on the grid, RGB."""
-        return self.read(self.grid.view)
+        return self.view.read(self.frame)
 
     def at(self, image: Array, points: Array) -> Array:
         """An image of the grid at points in head coordinates."""
@@ -260,7 +254,7 @@ class Head:
     @cached_property
     def probes(self) -> Array:
         """Points that are spread over the face even if its landmarks are wrong, in head coordinates."""
-        return np.asarray(map_points(invert(self.face.matrix), self.face.centre) + _PROBES)
+        return np.asarray(self.to_head(self.face.centre) + _PROBES)
 
     @cached_property
     def lenses(self) -> float:
@@ -349,8 +343,7 @@ def map_to_crop(face: Face, crop: View, frame_size: tuple[int, int], size: tuple
 
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
-    crop = parser_view(grid.parser_side)
-    return parser(brighten(View(compose(face.matrix, crop.matrix), crop.size).read(source)))
+    return parser(brighten(parser_view(grid.parser_side).then(face.matrix).read(source)))
 
 
 def exclude_faces(parts: Array, face: Face, others: Iterable[Face]) -> Array:
@@ -365,6 +358,11 @@ def exclude_faces(parts: Array, face: Face, others: Iterable[Face]) -> Array:
     own[SKIN] += theirs * parts[FACE]
     own[[FACE, EYE, SHUT_EYE, BROW, MOUTH]] *= 1 - theirs
     return own
+
+
+def measure_difference(relative: Array, units: Array) -> Array:
+    """The length of each difference of `Head.relative`, given one unit for each channel."""
+    return np.asarray(np.sqrt(cv.transform(relative * relative, units[None] ** -2)))
 
 
 def brighten(crop: Array) -> Array:

@@ -1,8 +1,8 @@
 """Where a head is covered by a hat or a headscarf. Lengths are in head units.
 
 In many views, the parser takes a dark cap, or a scarf that the frame cuts off, for hair. So a hat is
-remembered with its colours, and whatever still has those colours there remains a hat. A photograph, or a
-shot's first frame, has no earlier views, so it gets two closer ones instead.
+remembered with its colours, and whatever still has those colours there remains a hat. A photograph has no
+earlier views, so it gets two closer ones instead.
 """
 
 from __future__ import annotations

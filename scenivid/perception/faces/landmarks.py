@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.geometry import Array, View, compose, follow_share, map_points
+from scenivid.imaging.geometry import Array, View, follow_share, map_points
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import EYE_CORNERS, EYE_RINGS, Face
 from scenivid.perception.faces.grid_flow import GridFlow
@@ -48,7 +48,7 @@ def locate(models: PeopleModels, source: Canvas, view: View, precise: bool = Fal
     """
     side = models.mesh_side if precise else MESH_SIDE
     resized = View.over((0, 0, *view.size), (side, side))
-    image = View(compose(view.matrix, resized.matrix), resized.size).read(source)
+    image = resized.then(view.matrix).read(source)
     points, presence = models.mesh(brighten(image))
     return np.column_stack([view.to_frame(points[:, :2]), points[:, 2] * view.scale * MESH_SIDE]), presence
 

@@ -37,7 +37,7 @@ _LOYALTY = 0.75
 
 
 @dataclass(frozen=True, eq=False)
-class KnownPerson:
+class RosterEntry:
     """Somebody whom a survey has found."""
 
     appearances: tuple[Appearance, ...]
@@ -65,7 +65,7 @@ class Match:
 
 
 def match_person(
-    roster: Sequence[KnownPerson],
+    roster: Sequence[RosterEntry],
     face: Appearance,
     taken: Collection[int | None] = (),
     current: int | None = None,

@@ -272,7 +272,7 @@ def _eyes(head: Head) -> tuple[Array, float, float]:
     patches = np.empty((2, *_EYE.size, 3))
     for patch, lids, width in zip(patches, face.lids, face.eye_widths, strict=True):
         eye = compose(face.matrix, np.column_stack([np.diag([lids[0, 0] - lids[8, 0], width]), lids[16]]))
-        patch[:] = head.divide_by_skin(View(compose(eye, _EYE.matrix), _EYE.size).read(head.frame))
+        patch[:] = head.divide_by_skin(_EYE.then(eye).read(head.frame))
     luma = patches @ LUMA
     ring = patches[:, _IRIS].reshape(-1, 3)
     order = np.argsort(ring @ LUMA, kind="stable")  # the brightest are reflections

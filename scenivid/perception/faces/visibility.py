@@ -1,6 +1,6 @@
 """Which treatment a tracked head gets, and how confidently each of its parts can be drawn.
 
-A head has one of three treatments, and keeps it for at least half a second:
+A head has one of three treatments. It keeps that for at least half a second, and while it hardly moves:
 
 - A drawn face has all its features on the landmarks. In a turn, its nose merges with the silhouette.
 - A drawn profile has no landmarks. It gets flat skin and the parser's eye, and its nose and lips are traced.
@@ -14,7 +14,7 @@ Each pair of thresholds holds the value at which a part is given up, and that at
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -54,6 +54,8 @@ _ON_CHEEK = (0.9, 0.7)  # the probability of the face at the mesh's lips, minus 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
 _SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn has about 0.15
+_MOVED = 0.45  # the sum of that over which a head keeps a treatment without evidence; three frames of a turn
+_UNDECIDED = 0.5  # evidence with which a `Fader` keeps its decision
 _UNSEEN = (SEARCH_FRAMES, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
 _PROFILE_SIZE = (21, 25)  # on a smaller head, the parser's eye and lips are only blots
@@ -85,6 +87,8 @@ class Visibility:
     mouth: Fader = Fader()
     shows_eye: bool = False
     """Whether two models agree on an eye, even if the head keeps its filmed features."""
+    unsupported: float = field(default=0.0, compare=False)
+    """The sum of `FaceTrack.change` since the drawn treatment last had any evidence."""
 
     def limit(self, level: float) -> Visibility:
         """The same with no level above `level`."""
@@ -161,6 +165,10 @@ def check_visibility(
     silhouette = _rate_silhouette(head, parsed.places if parsed else EyePlaces.on_mesh(face))
     as_profile = min(skin.on, max(evidence), fit, silhouette, ramp(face.unit, *_PROFILE_SIZE))
     is_adrift = not skin.on or (not track.has_mesh and track.surprise > _ADRIFT)
+    is_supported = as_face if before.form.on else max(as_face, as_profile)
+    unsupported = 0.0 if is_supported else before.unsupported + track.change
+    if skin.on and unsupported < _MOVED and not (before.form.on and is_adrift):
+        as_face, as_profile = max(as_face, _UNDECIDED), max(as_profile, _UNDECIDED)
     drawn, form = _choose_treatment(before, as_face, as_profile, is_adrift, step)
     if not form.on and not max(evidence):  # a profile keeps its eye for as long as it is drawn
         evidence = [eye.on for eye in before.eyes]
@@ -179,6 +187,7 @@ def check_visibility(
         nose=before.nose.follow(form.on * nose, step),
         mouth=Fader() if is_hidden else before.mouth.follow(form.on * mouth, step),
         shows_eye=bool(skin.on and max(evidence) == 1),
+        unsupported=unsupported,
     )
 
 

@@ -16,6 +16,7 @@ from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import split
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.labels.labeller import Labeller
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import PeopleTracker
 from scenivid.perception.person import Person
@@ -55,6 +56,7 @@ class FollowPersons(Stage):
     workers: int = 1
     roles: Sequence[Role] = ()
     """For each person of the tracker's roster."""
+    labeller: Labeller = field(default_factory=Labeller)
     _cast: Cast | None = None
     """Tracking runs ahead of the paints, which save both in `_state`."""
     name = "persons"
@@ -121,17 +123,25 @@ class FollowPersons(Stage):
         matte = part.mattes[index] if part.mattes else None
         if canvas is None:
             self._state = state = PersonsState(cast)
-            return state, matte, map_heads(people, matte.size, matte) if matte else None
+            return state, matte, map_heads(people, cast.labels, matte.size, matte) if matte else None
         before = self.state()
         if before is None or part.cuts[index]:
             before = self.first if before is None and self.first else PersonsState()
         kept = shown = PaintState()
-        if self.mixer and matte and people.persons:
-            frame = SourceFrame.of(part.source.part(index, index + 1), canvas, matte, people)
-            kept, shown = self.mixer.step(before.paints, cast, frame, motion, part.handovers[index])
-            shown, matte = shown.remove_false_skin(frame, people)
+        handover = part.handovers[index]
+        labels, labelled = self.labeller.label(before.cast.labels, people, canvas, matte, motion, handover)
+        cast = replace(cast, labels=labels)
+        if self.mixer and labelled and people.persons:
+            matte = labelled
+            frame = SourceFrame.of(part.source.part(index, index + 1), canvas, matte)
+            kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
+            shown = shown.erase_false_skin(labels, matte)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
-        return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte) if matte else None
+        return (
+            PersonsState(cast, shown),
+            matte,
+            map_heads(people, labels, canvas.size, matte) if matte else None,
+        )
 
     def _ask(
         self, pts: Fraction, person: Person, everybody: Sequence[Person], before: Cast

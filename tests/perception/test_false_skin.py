@@ -5,9 +5,9 @@ from dataclasses import dataclass
 import numpy as np
 import pytest
 
-from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.colours import skin_colour
+from scenivid.perception.labels.false_skin import FalseSkin, take_vote
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 
@@ -27,10 +27,12 @@ class Finder:
     posed: bool | None
     segmented: bool | None
 
-    def outline(self, source, head, size):
-        return None if self.posed is None else mask(self.posed)
+    @property
+    def bodies(self):
+        return [] if self.posed is None else [mask(self.posed)]
 
-    def segment(self, source, size):
+    @property
+    def anybody(self):
         return mask(bool(self.segmented)) * np.float32(self.segmented is not None)
 
 
@@ -51,12 +53,12 @@ def vote(finder, gains, tone=3, before=None, has_hair=False, surroundings=0.0):
     """Vote on a thing in the matte's skin whose colour is the face's times `gains`."""
     image = film(gains, tone)
     skin = mask(True) - mask(False)
-    face = np.full((*SIZE, 3), skin_colour(tone), np.float32).transpose(2, 0, 1)
-    state = before.carry(image, None, 1.0) if before else FalseSkin.undecided(image)
+    state = before.carry(image, None, 1.0)[0] if before else FalseSkin.undecided(image)
     hair = np.zeros_like(skin)
     hair[16:28, 55:75] = has_hair
     matte = Matte(skin + hair, skin + hair, skin, hair)
-    return state.add_vote(skin, take_vote(finder, None, [HEAD], matte, image, face, surroundings)).settle(1.0)
+    taken = take_vote(finder.bodies, finder.anybody, [HEAD], matte, image, [skin_colour(tone)], surroundings)
+    return state.add_vote(skin, taken).settle(np.inf)
 
 
 @pytest.mark.parametrize("tone", [1, 4, 6, 8])
@@ -117,9 +119,9 @@ def test_a_hand_that_passes_a_sofa_is_skin_and_leaves_no_gap():
     for left in range(56, 74, 3):
         image = film(WOOD)
         image[:, 45:55, left : left + 6] = skin_colour(3)[:, None, None]
-        state = state.carry(image, still, 1.0).settle(0.3)
+        state = state.carry(image, still, 1.0)[0].settle(0.05)
         assert state.rejected[50, left : left + 6].max() == 0 and state.rejected[50, 52:left].min() > 0.9
 
 
 def test_a_dissolve_ends_a_rejection():
-    assert vote(Finder(False, False), WOOD).forget(0.9).settle(1.0).rejected[MIDDLE] == 0
+    assert vote(Finder(False, False), WOOD).forget(0.9).settle(np.inf).rejected[MIDDLE] == 0

@@ -58,7 +58,7 @@ Take = Sequence[Track]
 
 
 @dataclass(frozen=True, eq=False)
-class Role:
+class FigureRole:
     """A person or a group through an interval."""
 
     takes: Sequence[Take]
@@ -68,7 +68,7 @@ class Role:
     """The area that it shows wrongly in each frame, in pixels."""
 
 
-def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
+def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[FigureRole]:
     """Return the roles of an interval, whose first or last frame is a keyframe, or both."""
     ends = {frame: keys.frames.index(frame) for frame in (frames[0], frames[-1]) if frame in keys.frames}
     tracks = [
@@ -97,7 +97,7 @@ def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
         chosen = find_cheapest_path(
             costs * footage.frame_s, _SWITCH_COST_S * (1 + 1 / (1 + speeds / _FAST_SPEED))
         )
-        roles.append(Role(takes, chosen, costs[np.arange(len(frames)), chosen] * areas))
+        roles.append(FigureRole(takes, chosen, costs[np.arange(len(frames)), chosen] * areas))
     return roles
 
 

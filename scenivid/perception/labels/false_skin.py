@@ -13,17 +13,17 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import OPPONENTS
 from scenivid.imaging.filters import blur_within
-from scenivid.imaging.geometry import lerp
+from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.masks import find_mismatch, refill
+from scenivid.motion.handover import approach_share
+from scenivid.motion.masks import find_mismatch, measure_gain, refill
 from scenivid.motion.sampler import FlowSampler
-from scenivid.perception.bodies import BodyFinder, covers_head
+from scenivid.perception.bodies import covers_head
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 
@@ -60,6 +60,12 @@ _MOST_VOTES = 8
 _REJECTED = (0.3, 0.42)
 """A ramp of the share of votes against a pixel."""
 _LEAST_WEIGHT = 1e-3
+_VOTE_S = 0.4
+"""Time between two votes, for each person, since the pose model sees one at a time."""
+_EARLY_VOTE_S = 0.06
+"""The most time for each vote so far, so that a wrong first vote is soon outvoted."""
+_SETTLING_S = 0.15
+"""Time constant with which a part of the frame passes between skin and something else."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -81,23 +87,32 @@ class FalseSkin:
     """The sums of the recent `Vote`s, [h, w]."""
     rejected: Plane
     """The share of the matte's skin that is removed. It follows the votes gradually."""
+    votes: int = 0
+    unvoted_s: float = 0.0
+    """Since the last of them."""
 
     @classmethod
     def undecided(cls, image: Plane) -> FalseSkin:
         return cls(image, *np.zeros_like(image))
 
-    def carry(self, image: Plane, motion: PlaneMotion | None, gain: float) -> FalseSkin:
-        """Warp the votes onto the next frame, which is brighter by `gain`."""
-        planes = np.array([self.favour, self.against, self.rejected, *(np.float32(gain) * self.image)])
+    def is_due(self, persons: int) -> bool:
+        return self.unvoted_s >= min(_VOTE_S, _EARLY_VOTE_S * self.votes) * persons
+
+    def carry(self, image: Plane, motion: PlaneMotion | None, elapsed_s: float) -> tuple[FalseSkin, float]:
+        """Warp the votes onto the next frame. Also return the factor by which most of that has brightened."""
+        planes = np.array([self.favour, self.against, self.rejected, *self.image])
         if motion is not None:
             planes = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:]).linear_planes(list(planes))
+        gain = measure_gain(planes[3:, ::3, ::3].mean(0), image[:, ::3, ::3].mean(0))
+        planes[3:] *= gain
         kept = 1 - find_mismatch(image, planes[3:], blur=0)  # a blur would drop the votes around a hand
         votes = kept * planes[:3]
         if self.rejected.any():
             nearby = refill(planes, planes[3:], image)
             votes += (1 - kept) * (1 - find_mismatch(image, nearby[3:], blur=0)) * nearby[:3]
         votes[votes < _LEAST_WEIGHT] = 0  # they would decay into subnormal numbers
-        return FalseSkin(image, *votes)
+        favour, against, rejected = votes
+        return FalseSkin(image, favour, against, rejected, self.votes, self.unvoted_s + elapsed_s), gain
 
     def add_vote(self, skin: Plane, vote: Vote) -> FalseSkin:
         """Count a vote on the matte's skin, and on what it has mistaken for skin before."""
@@ -105,40 +120,40 @@ class FalseSkin:
         favour = self.favour + judged * vote.favour
         against = self.against * ramp(vote.favour, *_CONVINCING[::-1]) + judged * vote.against
         kept = _MOST_VOTES / np.maximum(favour + against, _MOST_VOTES)
-        return replace(self, favour=np.asarray(kept * favour), against=np.asarray(kept * against))
+        favour, against = np.asarray(kept * [favour, against])
+        return FalseSkin(self.image, favour, against, self.rejected, self.votes + 1)
 
     def forget(self, share: float) -> FalseSkin:
         """Drop a share of the votes, since a dissolve changes too little in each frame for `carry`."""
         return replace(self, favour=(1 - share) * self.favour, against=(1 - share) * self.against)
 
-    def settle(self, share: float) -> FalseSkin:
-        """Move `rejected` towards the votes by a share of the way."""
+    def settle(self, elapsed_s: float) -> FalseSkin:
+        """Move `rejected` towards the votes."""
         target = ramp(self.against / (self.favour + self.against + _PARSER_VOTES), *_REJECTED)
-        return replace(self, rejected=lerp(self.rejected, target, share))
+        return replace(self, rejected=lerp(self.rejected, target, approach_share(elapsed_s, _SETTLING_S)))
 
 
 def take_vote(
-    finder: BodyFinder,
-    source: Canvas,
+    bodies: Sequence[Plane],
+    anybody: Plane,
     heads: Sequence[HeadPlace],
     matte: Matte,
     image: Plane,
-    face: Plane,
+    faces: Sequence[Array],
     surroundings: Plane | float = 0.0,
 ) -> Vote:
-    """Ask both models about a frame. One that misses a head, tracked or not, has no say.
+    """Weigh the masks of both models. One that misses a head, tracked or not, has no say.
 
     Args:
+        bodies, anybody: those of the pose model, and that of the selfie segmenter.
         image: the source as RGB at the size of the matte, [3, h, w].
-        face: the filmed RGB of each pixel's owner, [3, h, w].
-        surroundings: from `find_surroundings`. With another colour, it overrules both models, which expect a
-            body below a head.
+        faces: the filmed RGB of each.
+        surroundings: 1 near a chin where the head's crop shows background. With another colour, that
+            overrules both models, which expect a body below a head.
     """
     skin, size = matte.skin, matte.size
     unit_px = size[0] * max(float(head.unit[1]) for head in heads)
-    bodies = [body for head in heads if (body := finder.outline(source, head, size)) is not None]
     posed = ramp(np.max([np.zeros_like(skin), *bodies], 0), *_PRESENT)
-    anybody = finder.segment(source, size)
     segmented = ramp(anybody, *_PRESENT)
     poses_all = len(bodies) == len(heads) and _covers_hair(posed, matte, unit_px)
     segments_all = all(covers_head(anybody, head) for head in heads) and _covers_hair(
@@ -146,9 +161,9 @@ def take_vote(
     )
     unsegmented = segments_all * (1 - segmented)
     weights = skin + _LEAST_WEIGHT
-    differences = _to_opponents(image) - _to_opponents(face)
-    means = (blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in differences)
-    unlike = ramp(_rate_difference(*means), *_OTHER_COLOUR)
+    means = np.array([blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in _to_opponents(image)])
+    differences = [_rate_difference(*(means - _to_opponents(face[:, None, None]))) for face in faces]
+    unlike = ramp(np.min(differences, 0), *_OTHER_COLOUR)
     seconded = np.maximum(unsegmented, unlike) if poses_all else unsegmented * unlike
     overruled = surroundings * unlike
     against = np.maximum((1 - posed) * seconded, overruled)

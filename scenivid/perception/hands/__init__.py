@@ -1,0 +1,1 @@
+"""The hands near a head: their landmarks, and their filmed outlines."""
