@@ -15,7 +15,7 @@ import numpy as np
 from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.distance import detail_of, distance_of
 from scenivid.imaging.filters import gaussian_blur, gradient_magnitude
-from scenivid.imaging.geometry import Array, follow, follow_share, lerp, profile
+from scenivid.imaging.geometry import Array, follow_share, lerp, profile
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import ease
@@ -50,7 +50,6 @@ _ROOM_SIGMA = 9.0  # points of `Face.contour` over which the taper sets in
 _ROOM = (0.45, 1.0)  # a ramp of the share of those points that have no background
 _SMOOTHING = 3.0  # a blur along the line that removes kinks, in points
 _SLACK = 0.015  # a change of the offsets that is only noise
-_NECK_SLACK = 0.1  # the same for `Jaw.neck`
 _SLOW = 0.15  # the share of the way to its measurement that the line covers in a frame
 _ROOM_RATE = 0.05  # the same for `Jaw.room`, which changes the shape of the face
 
@@ -103,7 +102,7 @@ def measure_jaw(head: Head, labels: LabelMap, before: Jaw | None, stubble: float
     if before is None:
         return Jaw(offsets, neck, room, pinned)
     share = follow_share(abs(offsets - before.offsets).max(), _SLACK)
-    return Jaw(lerp(before.offsets, offsets, share), follow(before.neck, neck, _NECK_SLACK), room, pinned)
+    return Jaw(lerp(before.offsets, offsets, share), neck, room, pinned)
 
 
 def jaw_opacity(visibility: Visibility) -> float:

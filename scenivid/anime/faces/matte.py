@@ -7,7 +7,7 @@ ramp from 0 to 1.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 from typing import Any
 
@@ -20,7 +20,7 @@ from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_zones, trace_features
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, gaussian_blur, masked_mean, square_kernel
-from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
+from scenivid.imaging.geometry import Array, ellipse, follow, lerp, map_points
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import Tree, blend_leaves
@@ -76,11 +76,10 @@ _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
 
 _DULLED_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
 
-_SLACK = 0.15  # a change of a matte that is only noise
-_SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
-_LIGHT_SLACK = 0.03  # the same in log brightness
+_SATURATED = (0.15, 0.7)  # a steadied label stops short of 1, which would leave ghosts of lines
+_LIGHT_SLACK = 0.03  # a change of the log brightness that is only noise
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
-_UNFILTERED = "grid", "mesh", "erased", "traced", "rims", "colours", "jaw", "ears", "facial_hair", "glasses"
+_EASED = "opacity", "make_up", "glossy", "lit", "light", "key"
 """Fields of `SkinMatte`."""
 
 
@@ -166,10 +165,9 @@ class SkinMatte:
         return edge_distance(gaussian_blur(self.hair, _STRAND * self.grid.unit))
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
-        """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
-        names = [field.name for field in fields(self) if field.name not in _UNFILTERED]
+        """The matte with its eased planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
         planes: dict[str, Any] = {
-            name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
+            name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in _EASED
         }
         return replace(self, grid=grid, **planes)
 
@@ -182,7 +180,7 @@ def measure_matte(
     attire: Attire,
     before: SkinMatte | None,
 ) -> SkinMatte:
-    """The matte of one frame, filtered against that of the previous one. `visibility` is what is drawn."""
+    """The matte of one frame, given that of the previous one. `visibility` is what is drawn."""
     jaw, ears = (before.jaw, before.ears) if before else (None, ())
     facial_hair = before.facial_hair if before and attire.filmed_beard else None
     glasses = before.glasses if before and attire.glasses else None
@@ -205,8 +203,7 @@ def measure_matte(
     matte = _classify(head, labels, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
     matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
     if before is not None:
-        matte = _filter_matte(before, matte)
-    # What is erased is not filtered, or a filmed feature would show beside a drawn one.
+        matte = _ease_light(before, matte)
     erased = _erase(head, labels, visibility, zones, matte)
     undrawn = (1 - erasure_of(visibility.drawn)) * (1 - zones.features) + zones.features - zones.replaced
     undrawn *= matte.opacity * (1 - erased) * (1 - matte.inner_beard)
@@ -290,19 +287,12 @@ def _classify(
     )
 
 
-def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
-    """Borders ignore noise but follow a large change at once, and the light changes slowly."""
+def _ease_light(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
+    """The label map has steadied the borders, but what is measured in colours must change slowly."""
     return replace(
         seen,
-        bare=_filter(before.bare, seen.bare),
-        skin=_filter(before.skin, seen.skin),
         opacity=lerp(before.opacity, seen.opacity, _SLOW),
-        whiskers=_filter(before.whiskers, seen.whiskers),
-        interior=_filter(before.interior, seen.interior),
-        dulled=_filter(before.dulled, seen.dulled) * seen.visible,
-        make_up=lerp(before.make_up, _filter(before.make_up, seen.make_up), _SLOW) * seen.visible,
-        beard=_filter(before.beard, seen.beard),
-        hair=_filter(before.hair, seen.hair),
+        make_up=lerp(before.make_up, seen.make_up, _SLOW) * seen.visible,
         glossy=lerp(before.glossy, seen.glossy, _SLOW),
         lit=lerp(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
         light=lerp(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
@@ -372,15 +362,6 @@ def _extent(head: Head, radii: tuple[float, float]) -> Array:
     points = head.grid.points
     radius = head.grid.distances(head.probes.mean(0), radii)
     return np.asarray(ramp(radius, *_REACH_FADE) * ramp(abs(points[:1, :, 0]), *_GRID_FADE))
-
-
-def _filter(old: Array, new: Array) -> Array:
-    change = new - old
-    size = abs(change)
-    if size.max() <= _SLACK:  # the dead band would remove all of it
-        return old
-    change *= follow_share(gaussian_blur(size, FINE), _SLACK)
-    return np.asarray(old + change)
 
 
 def _approach(before: Tree | None, known: Tree) -> Tree:
