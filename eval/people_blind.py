@@ -1,9 +1,11 @@
 """Draw held-out heads with two versions, for a blind comparison.
 
     PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP... [--scene]]
+                                                 [--stills N...]
 
 The heads are the fifth of FACES that no model was trained on or, with --clips, those that a detector finds
 in the last second of a clip. With --scene, the other version is CHECKOUT's `scene` instead of its `anime`.
+--stills takes that many stills of each clip instead, at fixed intervals, around the largest head.
 DIR receives the whole results, which a later run reuses, and:
 
     blind-*.png   numbered groups of the source and then the two results, in random order
@@ -38,6 +40,9 @@ _LEAST_SCORE = 0.7
 """Of a detection."""
 _CROP_UNITS = 3.3
 """Half the side of a crop, in head units."""
+_STILL_UNITS = 9
+"""The side of a still, in the same."""
+_HEAD_AT = (0.5, 0.38)
 _PANEL_PX = 256
 _COLUMNS = 2
 _ROWS = 3
@@ -70,12 +75,7 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
         raise SystemExit(notes[0])
     for clip in clips:
         title = f"{clip.parent.name}-{clip.stem}"
-        frames = {}
-        for name, tree in trees.items():
-            if not (result := out / f"{name}-{title}.mp4").exists():
-                style = "scene" if name == "scene" else "anime"
-                stylize(style, "standard", tree).used(clip.resolve(), result)
-            frames[name] = _read_late_frame(result)
+        frames = {name: _read_late_frame(_render(clip, name, tree, out)) for name, tree in trees.items()}
         frames["source"] = _read_late_frame(clip)
         found = search_frame(models, to_canvas(frames["source"]), 0)
         for head in [one for one in found if one.score > _LEAST_SCORE and one.unit >= SMALLEST_UNIT][
@@ -84,6 +84,31 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
             (x, y), radius = head.centre, _CROP_UNITS * head.unit
             box = x - radius, y - radius, x + radius, y + radius
             yield title, {name: Image.fromarray(frame).crop(box) for name, frame in frames.items()}
+
+
+def draw_stills(clip: Path, count: int, trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
+    title = f"{clip.parent.name}-{clip.stem}"
+    videos = {"source": clip} | {name: _render(clip, name, tree, out) for name, tree in trees.items()}
+    length = sum(1 for _ in read_frames(clip))
+    wanted = {(2 * index + 1) * length // (2 * count) for index in range(count)}
+    models = face_models([])
+    for number, frames in enumerate(zip(*map(read_frames, videos.values()), strict=True)):
+        if number in wanted:
+            size = np.array(frames[0].shape[1::-1])
+            head = max(search_frame(models, to_canvas(frames[0]), 0), key=lambda one: one.unit, default=None)
+            side = min(*size, _STILL_UNITS * head.unit if head else np.inf)
+            corner = np.clip((head.centre if head else size / 2) - side * np.array(_HEAD_AT), 0, size - side)
+            box = *corner, *corner + side
+            yield (
+                f"{title}@{number}",
+                {name: Image.fromarray(frame).crop(box) for name, frame in zip(videos, frames, strict=True)},
+            )
+
+
+def _render(clip: Path, name: str, tree: Path, out: Path) -> Path:
+    if not (result := out / f"{name}-{clip.parent.name}-{clip.stem}.mp4").exists():
+        stylize("scene" if name == "scene" else "anime", "standard", tree).used(clip.resolve(), result)
+    return result
 
 
 def _read_late_frame(video: Path) -> np.ndarray:
@@ -115,15 +140,22 @@ def main() -> None:
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--clips", type=Path, nargs="+")
     parser.add_argument("--scene", action="store_true")
+    parser.add_argument("--stills", type=int, nargs="+")
     options = parser.parse_args()
+    if options.stills and len(options.stills) != len(options.clips or ()):
+        parser.error("--stills needs a number for each of --clips")
     if options.scene and not options.clips:
         parser.error("--scene needs --clips")
     out = options.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
     trees = {"scene" if options.scene else "before": options.before, "now": HERE}
-    heads = (
-        draw_clips(options.clips, trees, out) if options.clips else draw_held_out(options.data, trees, out)
-    )
+    if options.stills:
+        pairs = zip(options.clips, options.stills, strict=True)
+        heads = (one for clip, count in pairs for one in draw_stills(clip, count, trees, out))
+    elif options.clips:
+        heads = draw_clips(options.clips, trees, out)
+    else:
+        heads = draw_held_out(options.data, trees, out)
     write_sheets(list(heads), list(trees), out)
 
 

@@ -14,7 +14,17 @@ from unittest.mock import patch
 
 import scenivid
 from benchmarks.clips import CHOSEN, Clips
-from benchmarks.results import EVERY_FRAME, PER_FRAME, REAL_SKY, SOURCE, STYLES, VERDICTS, Row, column_name
+from benchmarks.results import (
+    EVERY_FRAME,
+    PER_FRAME,
+    REAL_SKY,
+    SCENE_PER_FRAME,
+    SOURCE,
+    STYLES,
+    VERDICTS,
+    Row,
+    column_name,
+)
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
@@ -30,6 +40,7 @@ _VARIANTS: dict[str, dict[str, Any]] = {
     **{style: {"style": style} for style in STYLES},
     EVERY_FRAME: _WITHOUT_INBETWEENS,
     PER_FRAME: _WITHOUT_INBETWEENS | {"consistency": 0},
+    SCENE_PER_FRAME: _WITHOUT_INBETWEENS | {"style": "scene", "consistency": 0},
     REAL_SKY: {"style": "anime", "sky": "keep"},
 }
 

@@ -36,6 +36,8 @@ EVERY_FRAME = "anime-every-frame"
 """The variant without inbetweens."""
 PER_FRAME = "anime-per-frame"
 """The same without deflickering."""
+SCENE_PER_FRAME = "scene-per-frame"
+"""And in `scene`."""
 REAL_SKY = "anime-real-sky"
 """The variant with `--sky keep`."""
 VERDICTS = "stable", "flickers", "drifts", "lags"
@@ -67,10 +69,10 @@ _QUANTITIES = {
     "e_warp_over_source": _Quantity("E_warp / source"),
     "popping_over_source": _Quantity("Popping / source"),
 }
-_HEADLINE_QUANTITIES = "popping_over_source", "e_warp_over_source"
+_HEADLINE_QUANTITIES = {"popping_over_source": "Popping", "e_warp_over_source": "E_warp"}
 _TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
 _RATIO = "{:.2f}"
-_HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "MB": "Peak memory, MB"}
+_HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "Start-up, s": "Start-up, s", "MB": "Peak memory, MB"}
 _MISSING = "–"
 
 
@@ -212,7 +214,10 @@ def _cuts_table(edits: Figures, title: str) -> str:
 
 
 def _all_clips_table(clips: Figures, title: str) -> str:
-    variants = _name_variants() | {REAL_SKY: "`anime --sky keep`"}
+    variants = _name_variants() | {
+        REAL_SKY: "`anime --sky keep`",
+        SCENE_PER_FRAME: "`scene` without deflickering",
+    }
     labels = {key: quantity.label for key, quantity in _QUANTITIES.items()}
     labels |= {verdict: f"Verdict: {verdict}" for verdict in VERDICTS}
     rows = (
@@ -223,16 +228,18 @@ def _all_clips_table(clips: Figures, title: str) -> str:
 
 
 def _headline(results: Results) -> str:
-    """The README's table: the medians of the clips, and the speed of the variants that are timed."""
+    """The README's table: the medians of the clips without and with deflickering, and the speed."""
     clips, timing = results[ALL_CLIPS].figures, results[TIMING].figures
-    variants = _name_variants()
-    labels = {key: _QUANTITIES[key].label for key in _HEADLINE_QUANTITIES} | {"stable": "Stable clips"}
-    rows = [
-        [label, *(_summarize(clips, variant, key) for variant in variants)] for key, label in labels.items()
-    ]
+    unfiltered = dict(zip(STYLES, (PER_FRAME, SCENE_PER_FRAME), strict=True))
+    rows = []
+    for key, label in _HEADLINE_QUANTITIES.items():
+        rows.append(
+            [f"{label} without the filter", *(_summarize(clips, unfiltered[one], key) for one in STYLES)]
+        )
+        rows.append([f"**{label} with the filter**", *(_summarize(clips, one, key) for one in STYLES)])
     for column, label in _HEADLINE_TIMED.items():
-        rows.append([label, *(_format_timed(timing.get(variant, {}), column) for variant in variants)])
-    return _markdown([_name_versions(results.values()), *variants.values()], rows)
+        rows.append([label, *(_format_timed(timing.get(style, {}), column) for style in STYLES)])
+    return _markdown([_name_versions(results.values()), *map(_name_style, STYLES)], rows)
 
 
 def _conditions(results: Results) -> str:

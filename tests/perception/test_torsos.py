@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from scenivid.perception.faces.colours import skin_colour
-from scenivid.perception.labels.torsos import undress_torsos
+from scenivid.perception.labels.torsos import check_torsos
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace, Person
 
@@ -15,9 +15,9 @@ BEIGE = np.array([0.62, 0.58, 0.48])
 """It is less red than any skin."""
 
 
-def undress(skin, image, face):
+def check(skin, image, face):
     matte = Matte(np.ones_like(skin), np.ones_like(skin), skin, 0 * skin)
-    return undress_torsos(matte, [PERSON], [face], np.float32(image).transpose(2, 0, 1).copy())
+    return check_torsos(matte, [PERSON], [face], np.float32(image).transpose(2, 0, 1).copy())
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,7 @@ def test_a_broad_area_of_another_hue_is_skin_only_if_that_is_certain(width, leve
     skin = np.zeros(SIZE, np.float32)
     skin[30:, 81 - width // 2 : 81 + width // 2] = level
     image = np.where(skin[..., None], BEIGE, shirt * BEIGE)
-    assert undress(skin, image, skin_colour(4))[CHEST] == pytest.approx(stays * level, abs=1e-4)
+    assert check(skin, image, skin_colour(4))[CHEST] == pytest.approx(stays * level, abs=1e-4)
 
 
 @pytest.mark.parametrize("tone", [2, 5, 8])
@@ -41,7 +41,7 @@ def test_skin_that_continues_the_neck_stays_beside_a_shirt_of_its_colour(tone, f
     skin[10:, 70:92] = 1
     shares = np.clip((np.arange(SIZE[0]) - 36 + fade / 2) / fade, 0, 1)[:, None, None]
     image = np.where(skin[..., None], face + shares * (shirt - face), shirt)
-    assert undress(skin, image, face)[CHEST] == pytest.approx(stays, abs=0.01)
+    assert check(skin, image, face)[CHEST] == pytest.approx(stays, abs=0.01)
 
 
 @pytest.mark.parametrize(
@@ -53,4 +53,4 @@ def test_a_narrow_gap_in_the_colour_of_the_skin_is_closed(gains, is_skin):
     skin[45:51] = 0
     image = np.full((*SIZE, 3), skin_colour(4))
     image[45:51] *= gains
-    assert (undress(skin, image, skin_colour(4))[48, 81] > 0.5) == is_skin
+    assert (check(skin, image, skin_colour(4))[48, 81] > 0.5) == is_skin

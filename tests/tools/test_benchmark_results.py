@@ -44,11 +44,10 @@ TIMING = {style: {"fps": [5], "MB": [500], "CPU / before": [777]} for style in r
 
 def test_the_headline_has_the_medians_with_and_without_deflickering():
     text = render("headline", clips=measured(CLIPS), timing=measured(TIMING))
-    assert "| `anime`, every frame drawn | The same without deflickering |\n" in text
-    assert "| Popping / source | 3.00 | – | – | 6.00 |" in text
-    assert "| E_warp / source | 7.00 | – | – | 14.00 |" in text
-    assert "| Stable clips | 2 of 3 | – | – | 0 of 3 |" in text
-    assert "| Frames per second at 1080p | 5.0 | 5.0 | – | – |" in text
+    assert "| Popping without the filter | 6.00 | – |" in text
+    assert "| **Popping with the filter** | 3.00 | – |" in text
+    assert "| E_warp without the filter | 14.00 | – |" in text
+    assert "| Frames per second at 1080p | 5.0 | 5.0 |" in text
     assert results.UNMEASURED in render("headline", clips=measured(CLIPS))
 
 

@@ -6,43 +6,30 @@ the face. So a neck also needs the matte and the colour, and landmarks overrule 
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 
-import cv2
 import numpy as np
 
-from scenivid.imaging.filters import blur_within, gaussian_blur, square_kernel, wide_blur
+from scenivid.imaging.filters import blur_within, gaussian_blur
 from scenivid.imaging.geodesic import shorten_distances
 from scenivid.imaging.geometry import Array, follow_share, lerp
-from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parser
 from scenivid.perception.faces.face import CROWN, Face
 from scenivid.perception.faces.grid_flow import GridFlow
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference
-from scenivid.perception.hands.edges import FilmedEdges
-from scenivid.perception.hands.hand import FINGER_RADIUS, Hand
+from scenivid.perception.hands.cover import find_hands
+from scenivid.perception.hands.hand import Hand
 
 _OWN_MARGIN = 0.25  # how far a face may reach beyond its mesh
 _SCALP = (0, -1.0)  # and above it
 _INNER_MARGIN = -0.12  # other skin within this lies in front of the face
-_SURE = (0.3, 0.7)  # the probability of that skin
-_COVERING_SIGMA = 0.55
-_DISPUTED = (0.005, 0.02)
-_COVERING = (0.05, 0.1)  # a blur of that skin, and the level at which more skin belongs to it
-_ARM_SIGMA = 0.25  # a blur that smooths its outline, and the distance by which that misses the filmed one
-_HAND_REACH = 1.0  # by which the landmarks miss a hand's edge, in `FINGER_RADIUS`
-_SLIT = 0.4  # half of the widest gap between fingers that is only a crease, in the same
-_EXPLAINED = (2.0, 1.2)  # the distance from that edge, in the same, within which other skin is no arm
-_HAND_EDGE = (-1.5, 1.5)  # in pixels of the grid
-_BARE = (0.15, 0.5)  # the probability of any skin; without it, the landmarks lie behind a sleeve or a cup
-_NECK_GAMUT = np.array(
-    [2.4, 0.4, 0.28], np.float32
-)  # how far a neck differs from the face, in `Head.relative`
+_SURE = (0.3, 0.7)  # the probability of a face
+_BARE = (0.15, 0.5)  # that of any skin
+_NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # from the face's colour, in `Head.relative`
 _IN_GAMUT = (1.2, 0.7)  # in multiples of that
 _AKIN_SIGMA = 0.13  # wider than a strand or a necklace
 _AKIN = (0.45, 0.8)
@@ -82,9 +69,7 @@ class LabelMap:
 
     def __getitem__(self, labels: Label | tuple[Label, ...]) -> Array:
         """The share of one label, or of any of several."""
-        return np.asarray(
-            self.planes[list(labels)].sum(0) if isinstance(labels, tuple) else self.planes[labels]
-        )
+        return np.asarray(self.planes[np.atleast_1d(labels)].sum(0))
 
     def follow(self, head: Head, motion: PlaneMotion | None) -> LabelMap:
         """Carry the map onto the next frame. Most of it moves with the head."""
@@ -119,25 +104,24 @@ def fuse_labels(
         hat: the result of `Headwear`, on that grid.
     """
     grid = head.grid
-    face, bare, hair, facial_hair = map(
-        head.plane, (parser.FACE, parser.SKIN, parser.HAIR, parser.FACIAL_HAIR)
-    )
+    facial, bare = map(head.plane, (parser.FACE, parser.SKIN))
+    hair, facial_hair = map(head.plane, (parser.HAIR, parser.FACIAL_HAIR))
     skin = bare if skin is None else skin
-    inner = grid.zone(head.face.outline, margin=_INNER_MARGIN) if has_mesh else np.zeros_like(face)
-    free = np.ones_like(face)
+    inner = grid.zone(head.face.outline, margin=_INNER_MARGIN) if has_mesh else np.zeros_like(bare)
+    free = np.ones_like(bare)
     if neighbours:
         free -= grid.zone(*(head.to_head(other.points[:, :2]) for other in neighbours)) * (1 - inner)
     own = free
     if has_mesh:
         crown = head.face.mesh[CROWN]
         own = free * grid.zone(head.face.mesh, np.vstack([crown, crown + _SCALP]), margin=_OWN_MARGIN)
-    hand, disputed = _find_hands(head, hands, bare, inner, np.maximum(face + bare, skin))
-    neck = (bare - hand).clip(0) * free * (1 - disputed) * _confirm_neck(head, bare, skin * (1 - face))
-    neck *= _find_attached(face * own + facial_hair, bare, hand, grid)
+    hand, disputed = find_hands(head, hands, bare, inner, np.maximum(facial + bare, skin))
+    neck = (bare - hand).clip(0) * free * (1 - disputed) * _confirm_neck(head, bare, skin * (1 - facial))
+    neck *= _find_attached(facial * own + facial_hair, bare, hand, grid)
     behind = 1 - hand
-    face = face * own * behind
+    face = facial * own * behind
     rest = (1 - face - neck - hand).clip(0)
-    other_skin = np.minimum(skin * (1 - head.plane(parser.FACE)), rest)
+    other_skin = np.minimum(skin * (1 - facial), rest)
     worn = head.plane(parser.CLOTHES, parser.HAT, parser.GLASSES) + hair * hat
     others = behind * np.array([hair * (1 - hat), facial_hair * free, worn])
     planes = np.array([face, neck, hand, other_skin, *others], np.float32)
@@ -159,36 +143,3 @@ def _find_attached(face: Array, bare: Array, hand: Array, grid: HeadGrid) -> Arr
     distances = np.asarray(_CROSSED[0] * ramp(face, *_SURE[::-1]), np.float32)
     shorten_distances(distances, ramp(face + skin, *_BARE[::-1]) / np.float32(grid.unit), 1.0)
     return ramp(distances, *_CROSSED)
-
-
-def _find_hands(
-    head: Head, hands: Sequence[Hand], bare: Array, inner: Array, any_skin: Array
-) -> tuple[Array, Array]:
-    """The hands with landmarks, and all `bare` skin around what else lies in front of the `inner` face.
-
-    Also return 1 where skin may continue that, and isn't known to be a neck.
-    """
-    found = np.zeros_like(bare)
-    view = head.view
-    corners = np.array([(0, 0), (1, 0), (1, 1), (0, 1)]) * head.frame.size[::-1]
-    # Beyond the frame, the crop repeats its border, which looks like an arm.
-    unexplained = bare * inner * head.grid.zone(head.to_head(corners))
-    edges = FilmedEdges(head)
-    for hand in hands:
-        radius = FINGER_RADIUS * hand.palm / view.scale
-        whole = np.maximum(hand.measure_fingers(view).max(0), hand.measure_palm(view))
-        distance = edges.attract(np.maximum(whole, hand.measure_forearm(view)), _HAND_REACH * radius)
-        distance = cv.morphologyEx(distance, cv2.MORPH_CLOSE, square_kernel(_SLIT * radius))
-        # Only trusted landmarks overrule the crop's face.
-        allowed = lerp(bare, any_skin, hand.shown.on * ramp(-whole / radius, *_EXPLAINED))
-        found = np.maximum(found, hand.shown.level * ramp(distance, *_HAND_EDGE) * ramp(allowed, *_BARE))
-        unexplained *= 1 - hand.shown.level * ramp(-distance / radius, *_EXPLAINED)
-    covering = wide_blur(ramp(unexplained, *_SURE), _COVERING_SIGMA * head.grid.unit)
-    if covering.max() > _COVERING[0]:
-        sigma = _ARM_SIGMA * head.grid.unit
-        # Near its edge, a blurred shape rises by 1 / (σ √(2π)) in each pixel.
-        distance = (gaussian_blur(bare * ramp(covering, *_COVERING), sigma) - 0.5) * (
-            sigma * math.sqrt(math.tau)
-        )
-        found = np.maximum(found, ramp(edges.attract(distance, sigma), *_HAND_EDGE) * ramp(any_skin, *_BARE))
-    return found, ramp(covering, *_DISPUTED)

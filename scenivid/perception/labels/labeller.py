@@ -22,7 +22,7 @@ from scenivid.perception.hands.hand import Hand
 from scenivid.perception.hands.tracking import HandTracker
 from scenivid.perception.labels.false_skin import FalseSkin, take_vote
 from scenivid.perception.labels.label_map import Label, LabelMap, fuse_labels
-from scenivid.perception.labels.torsos import map_necks, undress_torsos
+from scenivid.perception.labels.torsos import check_torsos, map_necks
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
@@ -78,13 +78,13 @@ class Labeller:
         colours |= {
             one.number: heads[seen.track.number].skin for one, seen in people.with_faces if seen.is_seen
         }
-        labels = replace(before, colours=colours)
+        labels = replace(before, colours=colours, false_skin=before.false_skin if colours else None)
         wrists: Sequence[Array] = ()
         if matte is not None and colours:
             image = np.ascontiguousarray(source.read(size=matte.size).transpose(2, 0, 1))
             if self.bodies is not None:
                 labels, wrists = self._vote(labels, people, source, image, matte, motion, handover)
-            skin = undress_torsos(matte, people.persons, labels.colours.values(), image)
+            skin = check_torsos(matte, people.persons, labels.colours.values(), image)
             matte = replace(
                 matte, skin=skin * (1 - labels.false_skin.rejected) if labels.false_skin else skin
             )
@@ -185,9 +185,8 @@ def _update_map(
     skin = None
     hat = np.zeros(grid.size, np.float32)
     if matte is not None:
-        skin = warp_affine(
-            matte.skin, invert(map_to_crop(head.face, grid, head.frame.size, matte.size)), grid.size
-        )
+        to_matte = invert(map_to_crop(head.face, grid, head.frame.size, matte.size))
+        skin = warp_affine(matte.skin, to_matte, grid.size)
     if seen.headwear:
         hat = regrid(seen.headwear.covered, HEADWEAR_VIEW, grid, np.eye(2, 3))
     neighbours = [one.track.face for one in people.faces.values() if one is not seen and one.track.has_mesh]
@@ -200,9 +199,8 @@ def _paste_maps(matte: Matte, people: People, maps: Mapping[int, LabelMap], size
     skin, hats = np.zeros((2, *matte.size), np.float32)
     for number, labels in maps.items():
         seen = people.faces[number]
-        paste_crop(
-            skin, ramp(labels[Label.FACE, Label.NECK, Label.HAND], *_CERTAIN), seen, labels.grid.view, size
-        )
+        own = ramp(labels[Label.FACE, Label.NECK, Label.HAND], *_CERTAIN)
+        paste_crop(skin, own, seen, labels.grid.view, size)
         if seen.headwear:
             paste_crop(hats, seen.headwear.covered, seen, HEADWEAR_VIEW, size)
     subjects, everyone, all_skin = (
@@ -223,7 +221,7 @@ def _find_surroundings(matte: Matte, people: People, size: tuple[int, int]) -> P
 
 
 def paste_crop(mask: Plane, plane: Plane, seen: Observation, crop: View, size: tuple[int, int]) -> None:
-    """Raise a mask of the frame to a plane of a head's crop. The head was tracked at the height and width."""
+    """Raise a mask of the frame to a plane of a head's crop. `size` is that of the tracked frame."""
     plane = np.pad(seen.visibility.skin.level * plane[1:-1, 1:-1], 1)
     to_plane = map_to_crop(seen.track.face, crop, size, mask.shape)
     np.maximum(mask, warp_affine(plane, to_plane, mask.shape, cv2.BORDER_CONSTANT), out=mask)

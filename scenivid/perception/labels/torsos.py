@@ -53,7 +53,7 @@ _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 
 
-def undress_torsos(matte: Matte, persons: Sequence[Person], colours: Iterable[Array], image: Plane) -> Plane:
+def check_torsos(matte: Matte, persons: Sequence[Person], colours: Iterable[Array], image: Plane) -> Plane:
     """The matte's skin without broad, doubtful areas on the torsos, unless they continue real skin.
 
     Args:
