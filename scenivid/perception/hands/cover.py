@@ -26,9 +26,10 @@ _EXPLAINED = (2.0, 1.2)  # the distance from that edge within which more skin is
 
 # Other skin in front of a face.
 _SURE = (0.3, 0.7)  # its probability
+_BORDER = 0.4  # of the frame, whose repetition in the crop looks like an arm
 _SPREAD_SIGMA = 0.55
-_CONTINUED = (0.05, 0.1)  # a blur of it, and the level at which more skin belongs to it
-_DISPUTED = (0.005, 0.02)  # the level at which more skin may
+_CONTINUED = (0.1, 0.16)  # a blur of it, and the level at which more skin belongs to it
+_DISPUTED = (0.02, 0.05)  # the level at which more skin may
 _ARM_SIGMA = 0.25  # a blur that smooths its outline, and the distance by which that misses the filmed one
 
 
@@ -43,8 +44,7 @@ def find_hands(
     """
     found = np.zeros_like(bare)
     corners = np.array([(0, 0), (1, 0), (1, 1), (0, 1)]) * head.frame.size[::-1]
-    # Beyond the frame, the crop repeats its border, which looks like an arm.
-    unexplained = bare * inner * head.grid.zone(head.to_head(corners))
+    unexplained = bare * inner * head.grid.zone(head.to_head(corners), margin=-_BORDER)
     edges = FilmedEdges(head)
     for hand in hands:
         radius = FINGER_RADIUS * hand.palm / head.view.scale
@@ -60,5 +60,5 @@ def find_hands(
         sigma = _ARM_SIGMA * head.grid.unit
         arm = gaussian_blur(bare * ramp(spread, *_CONTINUED), sigma)
         distance = (arm - 0.5) * (sigma * math.sqrt(math.tau))  # a blurred edge has the slope 1 / (σ √(2π))
-        found = np.maximum(found, ramp(edges.attract(distance, sigma), *_EDGE) * ramp(any_skin, *_BARE))
+        found = np.maximum(found, ramp(edges.attract(distance, sigma), *_EDGE) * ramp(bare, *_BARE))
     return found, ramp(spread, *_DISPUTED)
