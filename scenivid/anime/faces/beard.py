@@ -19,7 +19,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.face import LIP_TOP, MOUTH_TOP, Face
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
@@ -42,7 +42,9 @@ _TIPS = [[57, 212], [287, 432]]  # of a narrow and of a wide one
 _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[..., None]
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
-_OVERHANG = (0.02, 0.08, 0.05, 0.08, 0.02)  # how far the longest reaches below the upper lip
+_UNDER_LIP = [[13, 82, 81, 191, 78], [13, 312, 311, 415, 308]]
+_OVERHANG = np.array([(0, 0.05), (0, 0.07), (0, 0.08), (0, 0.06), (0, 0.02)])  # of the longest, from there
+_IN_FRONT = (0.0, 0.2)  # a ramp of `FacialHair.overhang`
 
 _STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
 _SPARSE = (0.0, 0.35)  # a ramp of `SkinMatte.beard` to that
@@ -74,19 +76,20 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
             shapes.erase(cel.shape(_outline_bare_face(face)), form)
     if opacity := worn * form:
         shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
-        shapes.add(_cover_moustache(cel, face, hair.density, hair.moustache_width), opacity * hair.moustache)
-        shapes.add(shape_overhang(cel, face, character), opacity)
+        moustache = _cover_moustache(cel, face, hair.density, hair.moustache_width, hair.overhang)
+        shapes.add(moustache, opacity * hair.moustache)
     return shapes * mask
 
 
 def shape_overhang(cel: Cel, face: Face, character: Character) -> Mask:
-    """The part of a long moustache that hangs in front of the mouth."""
+    """A moustache that is long enough to hang in front of the mouth."""
     hair = character.matte.facial_hair
-    if hair is None or not (length := hair.overhang * hair.moustache * character.attire.beard):
+    if hair is None or not (
+        opacity := ramp(hair.overhang, *_IN_FRONT) * hair.moustache * character.attire.beard
+    ):
         return Mask()
-    top = curve(face.mesh[LIP_TOP]) - (0, _MARGIN)
-    fringe = curve(face.mesh[MOUTH_TOP]) + profile(_OVERHANG, len(top)) * (0, 1)
-    return cel.shape(between(top, lerp(top, fringe, length)))
+    mask = _cover_moustache(cel, face, hair.density, hair.moustache_width, hair.overhang)
+    return replace(mask, values=opacity * mask.values)
 
 
 def parsed_share(face: Face, character: Character) -> float:
@@ -133,7 +136,8 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
         return
     cel = cel.behind(cel.through(matte.grid.view.matrix).region_stencil(matte.visible_edge))
     ink = _LINE * mix_beard(hair, matte, palette)
-    edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
+    halves = _shape_moustache(face, hair.density, hair.moustache_width, hair.overhang)
+    edges = [edge for half in halves for edge in half]
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
     for paths, share in (edges, hair.moustache), (strands, hair.bulk * hair.heights.mean()):
         cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
@@ -155,17 +159,17 @@ def _outline_bare_face(face: Face) -> Array:
     return between(curve(_join(*beard_limits(face)[1])), face.mesh[_TEMPLES])
 
 
-def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float) -> Mask:
-    return cel.shape(*(between(*half) for half in _shape_moustache(face, thickness, width)))
+def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float, overhang: float = 0.0) -> Mask:
+    return cel.shape(*(between(*half) for half in _shape_moustache(face, thickness, width, overhang)))
 
 
-def _shape_moustache(face: Face, thickness: float, width: float) -> list[list[Array]]:
+def _shape_moustache(face: Face, thickness: float, width: float, overhang: float) -> list[list[Array]]:
     """The upper and the lower edge of each half."""
-    shares = [lerp(thin, thick, thickness) for thin, thick in (_TOP, _BOTTOM)]
-    return [
-        [curve(np.vstack([lerp(lip, nose, share), lerp(narrow, wide, width)])) for share in shares]
-        for lip, nose, (narrow, wide) in zip(face.mesh[_LIP], face.mesh[_NOSE], face.mesh[_TIPS], strict=True)
-    ]
+    mesh = face.mesh
+    top, bottom = (lerp(mesh[_LIP], mesh[_NOSE], lerp(*shares, thickness)) for shares in (_TOP, _BOTTOM))
+    bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, overhang)
+    tips = lerp(*mesh[_TIPS].swapaxes(0, 1), width)
+    return [[curve(np.vstack([edge[side], tips[side]])) for edge in (top, bottom)] for side in (0, 1)]
 
 
 def _join(left: Array, right: Array) -> Array:

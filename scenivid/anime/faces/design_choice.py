@@ -12,6 +12,7 @@ _OLD = 0.35  # the `FaceTraits.age` at which lines appear, which large eyes woul
 _WIDE_OPEN = 0.335  # `FaceTraits.eye_opening`
 _LOW_BROWS = 0.24  # `FaceTraits.brow_height`
 _LOW_BROWS_WITH_LASHES = 0.215
+_HIGH_BROWS = 0.31  # a thick brow doesn't look heavy up there
 _THICK_BROWS = 0.115  # `FaceTraits.brow_thickness`
 _SQUARE_JAW = 0.65  # `FaceTraits.square_jaw`
 _STUBBLE = -1.9  # `FaceTraits.whiskers`
@@ -25,9 +26,8 @@ def choose_design(traits: FaceTraits) -> Design:
     """
     if traits.age > _OLD:
         return "simple"
-    is_bold = (
-        traits.brow_thickness > _THICK_BROWS or traits.square_jaw > _SQUARE_JAW or traits.whiskers > _STUBBLE
-    )
+    has_heavy_brows = traits.brow_thickness > _THICK_BROWS and traits.brow_height < _HIGH_BROWS
+    is_bold = has_heavy_brows or traits.square_jaw > _SQUARE_JAW or traits.whiskers > _STUBBLE
     is_bare = traits.lashes < _LASHES
     if traits.brow_height < (_LOW_BROWS if is_bare else _LOW_BROWS_WITH_LASHES):
         return "sharp"

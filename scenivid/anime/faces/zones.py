@@ -54,7 +54,7 @@ _FEATURE_DEPTH = (0.4, 0.75)  # in shares of that point's
 _FAINTEST = 0.07  # the least depth that counts for it
 _TRACE_SIGMA = 0.02  # a blur that joins the pieces of a feature, and thins out pores and stubble
 _SOLID = (0.25, 0.65)  # of the darkness after it; what is fainter would be a smudge
-_BROW_OPACITY = 0.8
+_BROW_OPACITY = (0.45, 0.8)  # on a small face, where the parser makes it too wide, and on a large one
 _MOUTH_LINE = 0.015  # half of its width
 _MOUTH_SIGMA = 0.06  # a blur along it
 
@@ -127,7 +127,9 @@ def trace_features(head: Head, glasses: float, detail: float) -> Array:
     deepest = gaussian_blur(cv.dilate(valleys, square_kernel(_FEATURE_REACH * head.grid.unit)), FINE)
     shapes = ramp(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)
     solid = ramp(gaussian_blur(np.maximum(lines, shapes), _TRACE_SIGMA * head.grid.unit), *_SOLID)
-    brows = _BROW_OPACITY * ramp(head.plane(BROW), *_LIKELY)
+    brows = ramp(head.plane(BROW), *lerp(_SURE, _LIKELY, detail).tolist()) * float(
+        lerp(*_BROW_OPACITY, detail)
+    )
     return np.asarray(reduce(np.maximum, [solid, _trace_mouth(head), brows]))
 
 

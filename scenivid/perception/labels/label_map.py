@@ -1,7 +1,7 @@
 """What each pixel around one head is. Lengths are in head units, and a pair of thresholds is a ramp.
 
 The head's crop is sharp, but expects a neck below every chin, and takes fingers and a neighbour's cheek for
-the face. So a neck also needs the matte and the colour, and landmarks overrule the crop.
+the face. So a neck also needs the matte, and landmarks overrule the crop.
 """
 
 from __future__ import annotations
@@ -33,8 +33,9 @@ _NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # from the face's colour, 
 _IN_GAMUT = (1.2, 0.7)  # in multiples of that
 _AKIN_SIGMA = 0.13  # wider than a strand or a necklace
 _AKIN = (0.45, 0.8)
-_SECONDED_SIGMA = 0.4  # a blur of the matte, which loses the edges of a neck
-_SECONDED = (0.1, 0.3)
+_MATTE_SIGMA = 0.4  # a blur of the matte, which loses the edges of a neck
+_SOME_MATTE = (0.1, 0.3)
+_FULL_MATTE = (0.4, 0.6)
 _EARS = (1.1, 0.7)  # the y above which the matte is too coarse to have a say
 _CROSSED = (0.4, 0.2)  # what may lie between the face and its neck, such as an earring or a deep shadow
 _OWN_MOTION = (0.5, 1.5)  # the flow relative to the head, in pixels of the grid, that isn't noise
@@ -129,12 +130,13 @@ def fuse_labels(
 
 
 def _confirm_neck(head: Head, bare: Array, matte: Array) -> Array:
-    """1 where `bare` skin has about the face's hue, and the coarser `matte` has some nearby."""
+    """1 where the coarser `matte` agrees with `bare` skin, or has some nearby in about the face's hue."""
     grid = head.grid
     in_gamut = ramp(measure_difference(head.relative, _NECK_GAMUT), *_IN_GAMUT)
     akin = ramp(blur_within(in_gamut, bare + np.float32(1e-3), _AKIN_SIGMA * grid.unit), *_AKIN)
-    seconded = ramp(blur_within(matte, bare + np.float32(1e-3), _SECONDED_SIGMA * grid.unit), *_SECONDED)
-    return np.asarray(akin * np.maximum(seconded, ramp(grid.points[:, :1, 1], *_EARS)))
+    nearby = blur_within(matte, bare + np.float32(1e-3), _MATTE_SIGMA * grid.unit)
+    possible = np.maximum(ramp(nearby, *_SOME_MATTE), ramp(grid.points[:, :1, 1], *_EARS))
+    return np.asarray(np.maximum(akin * possible, ramp(nearby, *_FULL_MATTE)))
 
 
 def _find_attached(face: Array, bare: Array, hand: Array, grid: HeadGrid) -> Array:
