@@ -1,12 +1,14 @@
-"""Make the README's animation: python -m media.make_before_after FILM docs/pictures
+"""Make the README's animation: python -m media.make_before_after FILM [FILM] docs/pictures
 
-It shows three shots of Tears of Steel (Blender Foundation, CC-BY-3.0) beside the default style. FILM is an
-excerpt in which the first of them, a soldier between ropes, begins after `START_S`.
+It shows shots of Tears of Steel (Blender Foundation, CC-BY-3.0) beside the result of `scenivid stylize FILM`.
+The first FILM is an excerpt that begins with a soldier between ropes. The second one shows a young man beside
+a machine from 13 s on.
 """
 
 from __future__ import annotations
 
 import sys
+import tempfile
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
@@ -15,12 +17,11 @@ import numpy as np
 from PIL import Image
 
 from media.make_effect_images import save_animation
-from scenivid import frames
-from scenivid.options import DEFAULT_STYLE
+from scenivid import frames, stylize
 
-START_S = Fraction(10, 24)
-DURATION_S = Fraction(46, 24)
-CROP = np.s_[:, 150:790]
+SHOTS_S = (Fraction(4, 24), Fraction(28, 24)), (Fraction(17), Fraction(44, 24))
+"""The start and the duration of what is shown of each FILM."""
+CROP = np.s_[:, 110:750]
 """The rows and columns that are shown of a frame of 800×332 pixels."""
 GAP = 8
 FRAME_STEP = 2
@@ -29,12 +30,18 @@ HOLD_MS = 900
 """How long the first and the last frame are shown."""
 
 
-def main(film: Path, folder: Path) -> None:
+def read_shot(video: Path, start: Fraction, duration: Fraction) -> list[np.ndarray]:
+    return [frame.pixels[CROP] for frame in frames(video, style="none", start=start, duration=duration)]
+
+
+def main(films: list[Path], folder: Path) -> None:
     """Write before-after.webp."""
-    source, result = (
-        [frame.pixels[CROP] for frame in frames(film, style=style, start=START_S, duration=DURATION_S)]
-        for style in ("none", DEFAULT_STYLE)
-    )
+    source, result = [], []
+    with tempfile.TemporaryDirectory() as scratch:
+        for film, shot in zip(films, SHOTS_S, strict=False):
+            stylize(film, drawn := Path(scratch, film.name))
+            source += read_shot(film, *shot)
+            result += read_shot(drawn, *shot)
     gap = np.full((len(source[0]), GAP, 3), 255, np.uint8)
     pairs = islice(zip(source, result, strict=True), 0, None, FRAME_STEP)
     animation = [Image.fromarray(np.hstack([before, gap, after])) for before, after in pairs]
@@ -43,4 +50,4 @@ def main(film: Path, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), Path(sys.argv[2]))
+    main(list(map(Path, sys.argv[1:-1])), Path(sys.argv[-1]))

@@ -12,7 +12,7 @@ import numpy as np
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import ParsedEyes
-from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.people_parser import FACE, GLASSES
@@ -65,6 +65,8 @@ _PARSED_SHUT = 0.85  # the probability at which the parser shuts an eye; a narro
 _PARSED_OPEN = 0.55  # and that at which it opens it again
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
+_WAS_OPEN = 0.6  # a drawn opening
+_AJAR = 0.12  # the `Face.openings` at which the iris still shows
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
 _GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths: right and down
 
@@ -146,7 +148,14 @@ def measure_expression(
     gaze = _gaze(head, eyes, before, has_lids)
     smile, pout, frown, surprise = amounts.tolist()
     squint = _squint(head, before, has_lids)
+    if has_lids and before and _is_closing(face, before) and eyes.max() * (1 - squint) <= SHUT:
+        eyes, squint = np.full(2, _DRAWN_OPENINGS[0]), before.squint
     return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint)
+
+
+def _is_closing(face: Face, before: Expression) -> bool:
+    """Whether the lids are only halfway down, in a blink's first frame. Shut eyes would be ahead of them."""
+    return bool(before.eyes.min() * (1 - before.squint) > _WAS_OPEN and face.openings.max() > _AJAR)
 
 
 def _furrow(head: Head) -> float:
