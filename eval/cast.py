@@ -83,7 +83,8 @@ class DrawnFace:
     time_s: float
     role: int | None
     """The index of its character; None if it was estimated within its shot."""
-    has_chosen_skin: bool
+    is_chosen: bool
+    """Whether a `--character` applies to it."""
     cheeks: list[list[float]]
     """`_CHEEKS` in pixels."""
 
@@ -116,8 +117,8 @@ def record(source: Path, result: Path, **options: Any) -> Recording:
         roles = {person.track: person.role for person in cast.people.persons}
         for track, (face, character) in faces.items():
             cheeks = face.points[_CHEEKS, :2].tolist()
-            has_skin = character.choices.skin is not None
-            drawn.append(DrawnFace(float(scene.time_s), roles[track], has_skin, cheeks))
+            is_chosen = bool(str(character.choices))
+            drawn.append(DrawnFace(float(scene.time_s), roles[track], is_chosen, cheeks))
         return faces
 
     with patch.object(Faces, "_update", update_and_log):

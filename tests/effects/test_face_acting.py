@@ -108,6 +108,12 @@ def test_lowered_eyes_keep_their_irises(film):
     assert lowered > 0.2 * ahead
 
 
+def test_lids_that_are_halfway_down_are_drawn_shut_only_from_the_next_frame(film, monkeypatch):
+    monkeypatch.setattr("scenivid.perception.faces.expression._AJAR", 0.05)  # the actor has narrow eyes
+    closing, closed = (film(*with_lids(1, *[0.33] * frames))[1].expression.eyes for frames in (1, 2))
+    assert closing.min() > SHUT and not closed.any()
+
+
 def test_lowered_eyes_still_blink(film):
     assert not film(*with_lids(0.45, 0.1))[1].expression.eyes.any()
 

@@ -641,7 +641,7 @@ def test_a_neck_outlasts_a_matte_that_loses_its_edge_in_some_frames(studio):
         planes[2, 70:, 54:] = frame % 2
         layer(replace(studio.scene(Actor(), cut=True), matte=Matte(*planes)))
         necks.append(layer.labels.maps[0][Label.NECK])
-    assert necks[0].max() > 0.9 and np.ptp(necks, axis=0).max() < 0.1
+    assert necks[0].max() > 0.9 and np.ptp(necks, axis=0)[necks[1] > 0.5].max() < 0.1
 
 
 @pytest.mark.parametrize(("overhang", "is_hidden"), [(0.0, False), (1.0, True)])

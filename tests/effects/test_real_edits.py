@@ -8,7 +8,7 @@ import pytest
 from cast import EDITS, record
 
 from scenivid import probe
-from scenivid.engine.face_paths import FacePath
+from scenivid.engine.face_paths import FacePath, FaceSearch
 from scenivid.engine.face_point import FacePoint
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.weights.extras import FACE_EMBEDDING
@@ -33,8 +33,13 @@ def run_ffmpeg(*words):
 
 @needs_embedding
 @pytest.mark.parametrize("name", EDITS)
-def test_each_main_person_has_one_character_of_their_own(name, shared, tmp_path):
-    drawn = record(shared(f"{name}.mp4"), tmp_path / "out.mp4", **FACES_ONLY)
+def test_each_main_person_has_one_character_and_a_point_reaches_only_that(name, shared, tmp_path):
+    source, first = shared(f"{name}.mp4"), EDITS[name][0]
+    face = next(iter(FaceSearch(source, Fraction(first[0]), ReadSettings()).places.values()))
+    choice = f"{face.x:.0%},{face.y:.0%}@{first[0]}:eyes=green"
+    drawn = record(source, tmp_path / "out.mp4", **FACES_ONLY, character=[choice])
+    chosen = {drawn.at(time_s).role for time_s in first}
+    assert all(face.is_chosen == (face.role in chosen) for face in drawn.faces)
     people = [{drawn.at(time_s).role for time_s in times} for times in EDITS[name]]
     assert all(len(roles) == 1 and None not in roles for roles in people), people
     assert len(set.union(*people)) == len(people)
