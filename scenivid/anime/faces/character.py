@@ -12,7 +12,9 @@ from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.faces.design_choice import cast_design
 from scenivid.anime.faces.jaw import Jaw
 from scenivid.anime.faces.matte import SkinMatte, measure_matte
+from scenivid.anime.faces.neck import Neck, update_neck
 from scenivid.imaging.trees import blend_leaves
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.eye_places import EyePlaces
@@ -49,6 +51,7 @@ class Character:
     """Frames since the matte was measured."""
     jaw: Jaw
     """The one that is drawn. It follows that of the matte."""
+    neck: Neck
     prominence: float
     """As in `Cel`."""
     close_up: bool
@@ -65,6 +68,7 @@ def update_character(
     choices: CharacterChoices | None,
     head: Head,
     labels: LabelMap,
+    motion: PlaneMotion | None,
     step: float,
     role: Role,
 ) -> Character:
@@ -112,6 +116,7 @@ def update_character(
         matte=matte,
         matte_age=matte_age,
         jaw=jaw,
+        neck=update_neck(before.neck if before else None, head, motion, step),
         prominence=track.precise.level,
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
         designs=cast_design(before.designs if before else {}, traits, is_changing, step),

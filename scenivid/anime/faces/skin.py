@@ -36,8 +36,8 @@ _JAW_WIDTHS = (0.2, 1.0, 1.1, 1.1, 1.1, 1.0, 0.2)  # in pens
 _BEFORE_NECK = (0.1, 0.45)  # a ramp of `Jaw.neck` to that width; a thinner line would be a grey smudge
 _JAW_OVERLAP = 0.06  # how far the line runs beyond the skin, to meet the style's contour
 _CHIN_SHADOW = (0.06, 0.36, 0.46, 0.36, 0.06)  # how far it falls
-_NODS = (-0.4, 0.0, 0.4)  # pitches
-_NOD_SHADOWS = (1.7, 0.95, 0.5)  # a factor of that fall at each, so that the shadow stays on the neck
+_HELD_LINE = 0.09  # how far the line may stay behind the jaw; its shadow takes all of `Neck.slide`
+_HELD = (0, 0.8, 1, 0.8, 0)  # the share of that along the jaw
 _DARKEST_NECK = 0.8  # a factor of the shadow tone, which would be a bright band on a dark neck
 _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
 
@@ -176,7 +176,10 @@ def _draw_jaw(
         return
     jaw = face.jaw + character.jaw.offsets
     before_neck = ramp(character.jaw.neck, *_BEFORE_NECK)
-    depths = profile(_CHIN_SHADOW, len(jaw)) * np.interp(face.pitch, _NODS, _NOD_SHADOWS)
+    held = profile(_HELD, len(jaw)) * before_neck
+    line_slide = np.clip(character.neck.slide, -_HELD_LINE, _HELD_LINE)
+    jaw = jaw + held * (0, line_slide)
+    depths = profile(_CHIN_SHADOW, len(jaw)) + held * (character.neck.slide - line_slide)
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), depths]) * before_neck
     grid = cel.through(matte.grid.view.matrix)
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)

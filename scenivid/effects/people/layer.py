@@ -100,7 +100,15 @@ class Faces:
             head = people.head(number, scene.displayed)
             labels = cast.labels.maps[number]
             characters[number] = character = update_character(
-                characters.get(number), seen, person.accessories, choices, head, labels, people.step, role
+                characters.get(number),
+                seen,
+                person.accessories,
+                choices,
+                head,
+                labels,
+                scene.motion,
+                people.step,
+                role,
             )
             if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
                 faces[number] = seen.track.face, character
