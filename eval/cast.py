@@ -18,6 +18,7 @@ import argparse
 import json
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -171,11 +172,13 @@ def compare_edits(data: Path, trees: dict[str, Path], out: Path) -> results.Figu
     return figures
 
 
-def publish(figures: results.Figures, before: Path, out: Path, seconds: float) -> None:
+def publish(figures: results.Figures, before: Path, seconds: float) -> None:
     """Store them beside the benchmark's figures. `benchmark.py --render` puts them in the manual."""
+    with tempfile.TemporaryDirectory() as scratch:
+        machine = describe_machine(Clips([], Path(scratch)))
     measurement = results.Measurement(
         commit=name_commit(HERE),
-        machine=describe_machine(Clips([], out)),
+        machine=machine,
         date=time.strftime("%Y-%m-%d"),
         frames=None,
         seconds=round(seconds, 1),
@@ -283,7 +286,7 @@ def main() -> None:
         figures = compare_edits(data, {"": HERE, f", {results.BEFORE}": before}, out)
         print(results.section_table(results.CUTS, figures))
         if options.publish:
-            publish(figures, before, out, time.perf_counter() - began)
+            publish(figures, before, time.perf_counter() - began)
     if {"strangers", "dialogues"} & set(options.parts):
         check_strangers(data, out)
     if "cues" in options.parts:

@@ -19,7 +19,7 @@ from PIL import Image
 from media.make_effect_images import save_animation
 from scenivid import frames, stylize
 
-SHOTS_S = (Fraction(4, 24), Fraction(28, 24)), (Fraction(17), Fraction(44, 24))
+SHOTS_S = (Fraction(4, 24), Fraction(24, 24)), (Fraction(35, 2), Fraction(24, 24))
 """The start and the duration of what is shown of each FILM."""
 CROP = np.s_[:, 110:750]
 """The rows and columns that are shown of a frame of 800×332 pixels."""
