@@ -45,7 +45,7 @@ from scenivid.engine.face_paths import FaceSearch
 from scenivid.perception.people_parser import people_parser
 from scenivid.video.reading.settings import ReadSettings
 
-EDITS = {
+EDITS: dict[str, list[tuple[float, ...]]] = {
     "reels/food-market": [(1.6, 4.7, 6.8, 9.5, 11.6)],
     "reels/sunscreen-park": [(1.7, 7.0, 8.8, 10.6, 12.3, 14.1, 15.0)],
     "reels/two-waitresses": [(0.5, 2.0, 6.7), (2.8, 4.4, 8.3, 12.5)],
@@ -141,7 +141,7 @@ def read_frames(path: Path) -> Iterator[tuple[float, np.ndarray]]:
     """The time and the RGB of each frame."""
     with av.open(path) as file:
         for frame in file.decode(video=0):
-            yield frame.time, frame.to_ndarray(format="rgb24")
+            yield frame.time or 0.0, frame.to_ndarray(format="rgb24")
 
 
 def measure_skin(video: Path, faces: list[DrawnFace]) -> float:
@@ -242,6 +242,7 @@ def measure_cues(data: Path) -> None:
     from scenivid.perception.faces.appearance import CUES  # `record` also runs in versions without them
 
     models = face_models([])
+    assert models is not None, "run `scenivid weights fetch faces`"
     views = []
     for name in " ".join(_STRANGERS.values()).split():
         search = FaceSearch(data / f"{name}.mp4", Fraction(0), ReadSettings())

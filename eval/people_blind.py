@@ -32,6 +32,7 @@ from scenivid.effects.layers import face_models
 from scenivid.keyframes.faces.capture import to_canvas
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.tracking import SMALLEST_UNIT
+from scenivid.perception.people import PeopleModels
 
 _BEFORE_END = 6
 """The compared frame, counted from the end of a clip."""
@@ -70,9 +71,7 @@ def draw_held_out(data: Path, trees: dict[str, Path], out: Path) -> Iterator[tup
 
 
 def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
-    notes: list[str] = []
-    if (models := face_models(notes)) is None:
-        raise SystemExit(notes[0])
+    models = _load_models()
     for clip in clips:
         title = f"{clip.parent.name}-{clip.stem}"
         frames = {name: _read_late_frame(_render(clip, name, tree, out)) for name, tree in trees.items()}
@@ -91,7 +90,7 @@ def draw_stills(clip: Path, count: int, trees: dict[str, Path], out: Path) -> It
     videos = {"source": clip} | {name: _render(clip, name, tree, out) for name, tree in trees.items()}
     length = sum(1 for _ in read_frames(clip))
     wanted = {(2 * index + 1) * length // (2 * count) for index in range(count)}
-    models = face_models([])
+    models = _load_models()
     for number, frames in enumerate(zip(*map(read_frames, videos.values()), strict=True)):
         if number in wanted:
             size = np.array(frames[0].shape[1::-1])
@@ -103,6 +102,13 @@ def draw_stills(clip: Path, count: int, trees: dict[str, Path], out: Path) -> It
                 f"{title}@{number}",
                 {name: Image.fromarray(frame).crop(box) for name, frame in zip(videos, frames, strict=True)},
             )
+
+
+def _load_models() -> PeopleModels:
+    notes: list[str] = []
+    if (models := face_models(notes)) is None:
+        raise SystemExit(notes[0])
+    return models
 
 
 def _render(clip: Path, name: str, tree: Path, out: Path) -> Path:
@@ -149,6 +155,7 @@ def main() -> None:
     out = options.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
     trees = {"scene" if options.scene else "before": options.before, "now": HERE}
+    heads: Iterator[tuple[str, Panels]]
     if options.stills:
         pairs = zip(options.clips, options.stills, strict=True)
         heads = (one for clip, count in pairs for one in draw_stills(clip, count, trees, out))

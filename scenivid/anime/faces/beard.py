@@ -166,9 +166,11 @@ def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float, overh
 def _shape_moustache(face: Face, thickness: float, width: float, overhang: float) -> list[list[Array]]:
     """The upper and the lower edge of each half."""
     mesh = face.mesh
-    top, bottom = (lerp(mesh[_LIP], mesh[_NOSE], lerp(*shares, thickness)) for shares in (_TOP, _BOTTOM))
+    top, bottom = (
+        lerp(mesh[_LIP], mesh[_NOSE], lerp(thin, thick, thickness)) for thin, thick in (_TOP, _BOTTOM)
+    )
     bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, overhang)
-    tips = lerp(*mesh[_TIPS].swapaxes(0, 1), width)
+    tips = lerp(mesh[_TIPS][:, 0], mesh[_TIPS][:, 1], width)
     return [[curve(np.vstack([edge[side], tips[side]])) for edge in (top, bottom)] for side in (0, 1)]
 
 

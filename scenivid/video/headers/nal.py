@@ -20,7 +20,7 @@ _H264_TYPE_MASK = 31
 _H264_OTHER_SLICE = 1
 """The NAL unit type of the slices of frames other than IDR."""
 _H264_INTRA_SLICES = (2, 4, 7, 9)
-"""The values of `slice_type` for I and SI (table 7-6)."""
+"""The values of slice_type for I and SI (table 7-6)."""
 
 
 def is_idr(codec: CodecContext, packet: Packet[Any]) -> bool:
@@ -64,7 +64,7 @@ def _unit_heads(codec: CodecContext, packet: Packet[Any]) -> Iterator[bytes]:
 
 
 def _slice_type(head: bytes) -> int:
-    """The second Exp-Golomb code of an H.264 slice header, after `first_mb_in_slice`; -1 if it is damaged."""
+    """The second Exp-Golomb code of an H.264 slice header, after first_mb_in_slice; -1 if it is damaged."""
     bits = "".join(f"{byte:08b}" for byte in head[1:])
     bits = bits[2 * bits.find("1") + 1 :]
     return int(bits[: 2 * bits.find("1") + 1], 2) - 1 if "1" in bits else -1
