@@ -116,7 +116,9 @@ def update_character(
         matte=matte,
         matte_age=matte_age,
         jaw=jaw,
-        neck=update_neck(before.neck if before else None, head, motion, step),
+        neck=before.neck
+        if before and track.held
+        else update_neck(before and before.neck, head, motion, step),
         prominence=track.precise.level,
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
         designs=cast_design(before.designs if before else {}, traits, is_changing, step),
