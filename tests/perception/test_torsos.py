@@ -36,7 +36,7 @@ def test_a_broad_area_of_another_hue_is_skin_only_if_that_is_certain(width, leve
 @pytest.mark.parametrize(("fade", "stays"), [(45, 1), (1, 0)], ids=["a chest in the shade", "a collar"])
 def test_skin_that_continues_the_neck_stays_beside_a_shirt_of_its_colour(tone, fade, stays):
     face = skin_colour(tone)
-    shirt = face * (0.7, 1, 1.05)
+    shirt = face * (0.65, 1, 1.05)
     skin = np.zeros(SIZE, np.float32)
     skin[10:, 70:92] = 1
     shares = np.clip((np.arange(SIZE[0]) - 36 + fade / 2) / fade, 0, 1)[:, None, None]

@@ -74,7 +74,8 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
 
     def ask(strength: float, thumbnail: bool) -> threading.Thread:
         style = replace(Choices(), strength=strength)
-        thread = threading.Thread(target=stills.still, args=("me", source, 0.1, style, thumbnail))
+        # A still that waits for a slow analysis gives way too.
+        thread = threading.Thread(target=lambda: stills.still("me", source, 0.1, style, thumbnail, wait_s=0))
         thread.start()
         return thread
 
