@@ -6,6 +6,8 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenivid.machine.slots import lend_slot
+
 
 class Turn:
     """One frame's place in the sequence. A turn must be ended, or the following frames wait forever."""
@@ -37,6 +39,10 @@ class Turn:
             self._changed.notify_all()
 
     def _wait_for(self, step: str | None) -> None:
-        if (previous := self._previous) is not None:
-            with previous._changed:
-                previous._changed.wait_for(lambda: previous._ended or step in previous._passed)
+        previous = self._previous
+        if previous is not None and not previous._has_passed(step):
+            with lend_slot(), previous._changed:
+                previous._changed.wait_for(lambda: previous._has_passed(step))
+
+    def _has_passed(self, step: str | None) -> bool:
+        return self._ended or step in self._passed

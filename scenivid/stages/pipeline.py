@@ -17,6 +17,7 @@ from itertools import chain, islice
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
 from scenivid.machine.read_ahead import ReadAhead
+from scenivid.machine.slots import hold_slot
 
 STAGES = ("decode", "analyse", "stylize", "deflicker", "finish", "encode")
 FORMER_NAMES = {"analyse": "flow", "stylize": "translate", "deflicker": "steady", "interpolate": "between"}
@@ -174,10 +175,10 @@ def run_stages(
         stages_per_thread: consecutive stages that share a thread and a queue, so that fewer parts are in
             memory. The last stage has its own, unless it buffers parts.
     """
-    slots = contextlib.nullcontext() if serial or max_active is None else threading.Semaphore(max_active)
+    slots = None if serial or max_active is None else threading.Semaphore(max_active)
 
     def timed(name: str, index: int, workers: int, run: Callable[..., Any], *arguments: Any) -> Any:
-        with slots, watch.stage(name, index, workers):
+        with hold_slot(slots), watch.stage(name, index, workers):
             return run(*arguments)
 
     def split(stage: Stage) -> Iterator[Step]:

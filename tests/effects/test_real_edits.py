@@ -35,8 +35,9 @@ def run_ffmpeg(*words):
 @pytest.mark.parametrize("name", EDITS)
 def test_each_main_person_has_one_character_and_a_point_reaches_only_that(name, shared, tmp_path):
     source, first = shared(f"{name}.mp4"), EDITS[name][0]
-    face = next(iter(FaceSearch(source, Fraction(first[0]), ReadSettings()).places.values()))
-    choice = f"{face.x:.0%},{face.y:.0%}@{first[0]}:eyes=green"
+    point_s = 14.1 if "sunscreen" in name else first[0]  # at first, a hand passes for her largest face
+    face = next(iter(FaceSearch(source, Fraction(point_s), ReadSettings()).places.values()))
+    choice = f"{face.x:.0%},{face.y:.0%}@{point_s}:eyes=green"
     drawn = record(source, tmp_path / "out.mp4", **FACES_ONLY, character=[choice])
     chosen = {drawn.at(time_s).role for time_s in first}
     assert all(face.is_chosen == (face.role in chosen) for face in drawn.faces)

@@ -1,5 +1,6 @@
 """Compositing in a pool of threads."""
 
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from itertools import accumulate
@@ -16,6 +17,7 @@ from scenivid.effects.textures.parameters import TEXTURES
 from scenivid.effects.turns import Turn
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.errors import InputError
+from scenivid.machine.slots import hold_slot
 from scenivid.stages.shots import SegmentLengths
 
 
@@ -66,3 +68,23 @@ def test_an_error_in_one_frame_ends_the_run(pan, tmp_path, cores, monkeypatch): 
     cores(4)
     with pytest.raises(InputError, match="frame 4"):
         stylize(pan, tmp_path / "out.mkv", StylizeSettings("retro", glow=0.5))
+
+
+def test_a_frame_that_waits_for_an_earlier_one_leaves_its_slot_to_that():
+    slots, has_slot = threading.Semaphore(1), threading.Event()
+    first = Turn()
+
+    def composite_second():
+        with hold_slot(slots):
+            has_slot.set()
+            Turn(first).end()
+
+    second = threading.Thread(target=composite_second)
+    second.start()
+    has_slot.wait()
+    got_slot = slots.acquire(timeout=10)
+    first.end()
+    if got_slot:
+        slots.release()
+    second.join()
+    assert got_slot
