@@ -105,6 +105,9 @@ def update_character(
     jaw = matte.jaw
     if before and before.visibility.jaw_level:
         jaw = before.jaw if track.held else before.jaw.approach(jaw)
+    neck = before.neck if before else None
+    if neck is None or not track.held:
+        neck = update_neck(neck, head, motion, step)
     return Character(
         visibility=visibility,
         redrawn=redrawn,
@@ -116,9 +119,7 @@ def update_character(
         matte=matte,
         matte_age=matte_age,
         jaw=jaw,
-        neck=before.neck
-        if before and track.held
-        else update_neck(before and before.neck, head, motion, step),
+        neck=neck,
         prominence=track.precise.level,
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
         designs=cast_design(before.designs if before else {}, traits, is_changing, step),
