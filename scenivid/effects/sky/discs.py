@@ -23,6 +23,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA, luma_of
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import gaussian_blur, masked_mean
+from scenivid.imaging.geometry import warp_affine
 from scenivid.imaging.placement import evaluate, place, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range, exp, maximum, pointwise
@@ -310,9 +311,7 @@ def _enlarge_part(plane: Plane, size: tuple[int, int], box: tuple[int, int, int,
     left, top, right, bottom = box
     down, across = np.divide(plane.shape, size)
     matrix = np.array([[across, 0, (left + 0.5) * across - 0.5], [0, down, (top + 0.5) * down - 0.5]])
-    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    part = cv.warpAffine(plane, matrix, (right - left, bottom - top), None, flags, cv2.BORDER_REPLICATE)
-    return np.asarray(part)
+    return warp_affine(plane, matrix, (bottom - top, right - left))
 
 
 def _drawn_radius(disc: Disc) -> float:

@@ -28,6 +28,7 @@ from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.imaging.tensors import array_module
 from scenivid.jit.kernels import clamp, kernel
+from scenivid.styles.tiling import round_up
 
 _POSSIBLE = 0.35
 """Probability up to which the rows at the bottom of a frame aren't analysed."""
@@ -114,7 +115,7 @@ class SkyMatte:
         lowest = to_host(array_module(coarse).amin(coarse, 1))
         count = len(lowest)
         first = min(np.flatnonzero(lowest < 1 - _INVISIBLE), default=count - 1)
-        return RowBand(max(count - _round_up(count - int(first)), 0), count, count)
+        return RowBand(max(count - round_up(count - int(first), _ROW_MULTIPLE), 0), count, count)
 
     @property
     def _edge_alphas(self) -> list[Plane]:
@@ -223,16 +224,12 @@ def _cut_edge(result: Canvas, without_lines: Grey, key: SkyKey, colour: Plane, e
     return evaluate(_alpha, edge.crop(result.luma), without_lines, tint, sky_luma, *edge.crop(bounds))
 
 
-def _round_up(rows: int) -> int:
-    return math.ceil(rows / _ROW_MULTIPLE) * _ROW_MULTIPLE
-
-
 def _analysed_rows(probability: Plane) -> int:
     found = np.flatnonzero(probability.max(axis=1) > _POSSIBLE)
     if not len(found):
         return 0
     needed = int(found[-1]) + int(max(probability.shape) * _GROUND_MARGIN)
-    return min(len(probability), _round_up(needed))
+    return min(len(probability), round_up(needed, _ROW_MULTIPLE))
 
 
 @kernel

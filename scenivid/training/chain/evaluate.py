@@ -16,6 +16,7 @@ from torch import Tensor
 
 from scenivid.engine.run import stylize
 from scenivid.engine.settings import StylizeSettings
+from scenivid.imaging.geometry import warp_affine
 from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import luma
@@ -180,13 +181,7 @@ def make_clip(photos: Path, folder: Path) -> Path:
         left = width / 2 + offset * _PAN * width * 0.8 - scale * _CLIP_SIZE[0] / 2
         top = height / 2 - scale * _CLIP_SIZE[1] / 2
         matrix = np.array([[scale, 0, left], [0, scale, top]])
-        view = cv2.warpAffine(
-            reduced,
-            matrix,
-            _CLIP_SIZE,
-            flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP,
-            borderMode=cv2.BORDER_REFLECT,
-        )
+        view = warp_affine(reduced, matrix, _CLIP_SIZE[::-1], cv2.BORDER_REFLECT)
         encoded = cv2.imencode(".png", np.ascontiguousarray(view[..., ::-1]))[1]
         (folder / f"{number:04d}.png").write_bytes(encoded.tobytes())
     return folder

@@ -61,12 +61,6 @@ def smooth_along(values: NDArray[Any], sigma: float) -> Array:
     return np.asarray(smooth, np.float32).reshape(values.shape)
 
 
-def sample_along(image: Array, stroke: Array) -> Array:
-    """The image's value at each point of a stroke."""
-    values = cv2.remap(image, stroke[None], None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return np.asarray(values[0], np.float32)
-
-
 def normals(stroke: Array) -> Array:
     """Unit vectors across a stroke, [n, 2]."""
     x, y = np.gradient(stroke, axis=0).T

@@ -14,6 +14,7 @@ import numpy as np
 import torch
 
 from scenivid.errors import CheckpointError
+from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.ramps import smoothstep
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings
@@ -22,13 +23,7 @@ from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
 from scenivid.styles.zoo import find
 from scenivid.training.style.filters import Array, blur, blur_along, domain_transform, kuwahara, orientation
-from scenivid.training.style.line_art.strokes import (
-    draw_strokes,
-    normals,
-    sample_along,
-    smooth_along,
-    trace_strokes,
-)
+from scenivid.training.style.line_art.strokes import draw_strokes, normals, smooth_along, trace_strokes
 from scenivid.training.style.line_art.subjects import Subjects, find_subjects
 from scenivid.training.style.recipe import ANCHOR
 
@@ -131,20 +126,20 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
     figure, drawn = np.maximum(subjects.silhouette, subjects.skin), []
     for stroke in trace_strokes(ridges):
         across, length = _SIDE * normals(stroke), len(stroke)
-        step = sample_along(colours, stroke + across) - sample_along(colours, stroke - across)
+        step = sample_at(colours, stroke + across) - sample_at(colours, stroke - across)
         step = smooth_along(step, 8)
         border = smoothstep(np.abs(step).max(1) + np.ptp(step, axis=1), *_BORDER)
-        crowded = np.minimum(*(sample_along(clutter, stroke + side * across) for side in (-2, 2)))
+        crowded = np.minimum(*(sample_at(clutter, stroke + side * across) for side in (-2, 2)))
         bend = np.linalg.norm(np.gradient(normals(stroke), axis=0), axis=1)
-        winding = smooth_along(bend, 16) * (1 - sample_along(figure, stroke))
+        winding = smooth_along(bend, 16) * (1 - sample_at(figure, stroke))
         score = (
-            sample_along(salience, stroke)
+            sample_at(salience, stroke)
             * np.interp(border, (0, 1), _BORDER_GAIN)
             / (1 + (crowded / _CLUTTER) ** 2 + (winding / _WINDING) ** 4)
         )
         weight = smoothstep(smooth_along(score, 14) * float(np.interp(length, *_LENGTH_GAIN)), *_SALIENT)
-        weight *= 1 - smooth_along(sample_along(subjects.face * (1 - subjects.silhouette), stroke), 2)
-        heavy = np.maximum(0.6 * border, smooth_along(sample_along(subjects.silhouette, stroke), 6))
+        weight *= 1 - smooth_along(sample_at(subjects.face * (1 - subjects.silhouette), stroke), 2)
+        heavy = np.maximum(0.6 * border, smooth_along(sample_at(subjects.silhouette, stroke), 6))
         from_end = np.minimum(np.arange(length), np.arange(length)[::-1])
         taper = np.maximum(np.sqrt((from_end + 1) / _TAPER).clip(0, 1), heavy)
         drawn.append((stroke, weight * taper * np.interp(heavy, (0, 1), (_INNER_WIDTH, _BORDER_WIDTH))))
