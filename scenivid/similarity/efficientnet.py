@@ -24,7 +24,7 @@ _TAPS = (0, 1, 2, 4, 6)
 
 
 class EfficientNetLite0(nn.Module):
-    """The classifier and its feature maps. All inputs are RGB in [0, 1], [N, 3, H, W], with sides ≥ 32.
+    """The network without its classifier. All inputs are RGB in [0, 1], [N, 3, H, W], with sides ≥ 32.
 
     Args:
         state: its weights in the order of execution, under any names; None leaves them random.
@@ -48,7 +48,6 @@ class EfficientNetLite0(nn.Module):
         self.stem = nn.Sequential(network.conv_stem, network.bn1)
         self.stages: nn.Sequential = network.blocks
         self.head = nn.Sequential(network.conv_head, network.bn2)
-        self.classifier: nn.Module = network.classifier
 
     def forward_features(self, x: Tensor) -> list[Tensor]:
         """Five maps, the last at each resolution: 16, 24, 40, 112 and 320 channels at strides of 2 to 32."""
@@ -64,11 +63,6 @@ class EfficientNetLite0(nn.Module):
         """Global average of the head's map, [N, 1280], each ≥ 0."""
         pooled: Tensor = self.head(self.forward_features(x)[-1]).mean(dim=(2, 3))
         return pooled
-
-    def forward(self, x: Tensor) -> Tensor:
-        """ImageNet logits, [N, 1000]."""
-        logits: Tensor = self.classifier(self.pooled(x))
-        return logits
 
 
 def load_efficientnet(device: torch.device | str = "cpu", weights: Path | None = None) -> EfficientNetLite0:

@@ -336,16 +336,14 @@ def image_direction(encoder: SemanticEncoder, x: Iterable[Tensor], y: Iterable[T
     return F.normalize(second - first, dim=0)
 
 
-def patch_contrast(
-    encoder: SemanticEncoder, x: Tensor, y: Tensor, boxes: Tensor, temperature: float = 0.07
-) -> Tensor:
+def patch_contrast(encoder: SemanticEncoder, x: Tensor, y: Tensor, boxes: Tensor) -> Tensor:
     """PatchNCE on embeddings of boxes: each box of y must match the same box of x, and no other.
 
     The keys (x) get no gradient. Scenimefy, patch-wise CLIP term: ℓ = −log softmax_k(⟨y_i, x_k⟩/τ)_{k=i}.
     """
     with torch.no_grad():
         keys = encoder.patch_embeddings(x, boxes)
-    return patch_nce(encoder.patch_embeddings(y, boxes), keys, temperature)
+    return patch_nce(encoder.patch_embeddings(y, boxes), keys)
 
 
 def draw_boxes(count: int, generator: torch.Generator, smallest: float = 0.2, largest: float = 0.5) -> Tensor:
