@@ -16,16 +16,15 @@ from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
-from scenivid.ui.choices import Choices
 
 
 def describe_faces(
-    source: Path, time_s: Fraction, choices: Choices, cache: ModelCache, survey: Survey
+    source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, survey: Survey
 ) -> list[dict[str, Any]]:
-    """Describe the faces in a frame, from left to right, and which of `choices.face_points` mean each.
+    """Describe the faces in a frame, from left to right, and which of the settings' points mean each.
 
-    A point of `choices.character` that is far away, or in another shot, means a face if both have the same
-    role in `survey`.
+    A point of `character` that is far away, or in another shot, means a face if both have the same role
+    in `survey`.
 
     Raises:
         CheckpointError: the face models are missing.
@@ -33,30 +32,25 @@ def describe_faces(
     """
     from scenivid.engine.face_paths import FaceSearch
 
-    settings = RunSettings.of(
-        StylizeSettings(
-            "none", tone_map=choices.tone_map or "auto", face_recognition=choices.face_recognition or "on"
-        )
-    )
-    reading = settings.reading
-    search = FaceSearch(source, time_s, reading)
-    paths = {point: cache.face_path(source, FacePoint.parse(point), reading) for point in choices.face_points}
+    search = FaceSearch(source, time_s, settings.reading)
+    points = list_points(settings.keep_face, settings.character)
+    paths = {point: cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points}
     sightings = {
-        point: path.at(time_s) if point in (choices.keep_face or ()) or path.is_near(time_s) else None
+        point: path.at(time_s) if point in (settings.keep_face or ()) or path.is_near(time_s) else None
         for point, path in paths.items()
     }
-    models = face_models([], allow_face_models(settings))
+    models = face_models([], allow_face_models(RunSettings.of(settings)))
     assert models is not None  # the search has loaded them
     parser = people_parser(True)
     elsewhere = {}
-    for text in list_points(None, choices.character):
+    for text in list_points(None, settings.character):
         if sightings[text] is None:
             survey, elsewhere[text] = survey.include(paths[text].read_appearance(models, parser))
     faces = []
     for number, place in sorted(search.places.items(), key=lambda item: item[1].x):
         point = FacePoint.rounded(place.x, place.y, time_s)
         chosen_by = [text for text, seen in sightings.items() if seen and seen.is_same_face(place)]
-        kept_by = [text for text in chosen_by if text in (choices.keep_face or ())]
+        kept_by = [text for text in chosen_by if text in (settings.keep_face or ())]
         if elsewhere:
             role = match_person(survey.roster, search.read_appearance(number, models, parser)).person
             chosen_by = [*(text for text, other in elsewhere.items() if other == role), *chosen_by]

@@ -208,10 +208,11 @@ class StillRenderer:
 
     def faces(self, source: SourceFile, at: float, choices: Choices) -> list[dict[str, Any]]:
         """As `describe_faces`, for the frame at `at` seconds. It gives way to previews."""
+        style = StylizeSettings(choices.over or choices.style)
         settings = StylizeSettings(
             DEFAULT_STYLE,
             tone_map=choices.tone_map or "auto",
-            face_recognition=choices.face_recognition or "on",
+            face_recognition=choices.face_recognition or style.face_recognition,
             keep_face=choices.keep_face,
             character=choices.character,
         )
@@ -221,7 +222,7 @@ class StillRenderer:
         survey = None if list_points(None, choices.character) else Survey()
         while survey is None:
             survey = self._advance_survey(source, settings)
-        return self._find_faces(source, choices, settings, survey, time_s)
+        return self._find_faces(source, settings, survey, time_s)
 
     def cast(self, source: SourceFile, choices: Choices, files: Files) -> list[dict[str, Any]] | None:
         """As `describe_cast`, or the faces of an image. It gives way to previews.
@@ -233,7 +234,7 @@ class StillRenderer:
         self._download_models(settings)
         if (survey := self._advance_survey(source, settings)) is None:
             return None
-        find_faces = partial(self._find_faces, source, choices, settings, survey)
+        find_faces = partial(self._find_faces, source, settings, survey)
         if source.still:
             return [face | {"at": 0.0} for face in find_faces(Fraction(0))]
         return describe_cast(survey, choices, find_faces)
@@ -339,18 +340,15 @@ class StillRenderer:
             return self._lead_in.survey(source, settings, time.monotonic() + _FACES_SLICE_S)
 
     def _find_faces(
-        self,
-        source: SourceFile,
-        choices: Choices,
-        settings: StylizeSettings,
-        survey: Survey,
-        time_s: Fraction,
+        self, source: SourceFile, settings: StylizeSettings, survey: Survey, time_s: Fraction
     ) -> list[dict[str, Any]]:
         """As `describe_faces`, but the chosen faces are first tracked to the frame in slices of time."""
+        # Paths that evict each other from the cache would begin again in every slice.
+        too_many = len(list_points(settings.keep_face, settings.character)) > _CACHED_STYLES
         while not self._is_closed:
             with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
-                if self._reach_faces(source, time_s, settings, time.monotonic() + _FACES_SLICE_S):
-                    return describe_faces(source.path, time_s, choices, self._models, survey)
+                if too_many or self._reach_faces(source, time_s, settings, time.monotonic() + _FACES_SLICE_S):
+                    return describe_faces(source.path, time_s, settings, self._models, survey)
         return []
 
     def _frame(self, source: SourceFile, at: float, long_side: int, tone_map: str | None) -> Clip:

@@ -9,11 +9,14 @@ from fastapi.testclient import TestClient
 from servers import h264_clip
 
 from scenivid.cli import main
+from scenivid.engine.face_point import list_points
 from scenivid.engine.segments.journal import work_folder
 from scenivid.engine.segments.states import save_states
 from scenivid.engine.shot_state import ShotState
 from scenivid.perception.person import HeadPlace
 from scenivid.progress import Meter
+from scenivid.styles.paths import models_dir
+from scenivid.ui.face_picker import reach_chosen_faces
 from scenivid.ui.priority_lock import PriorityLock
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.preview import SHOT_STATE, render_preview
@@ -35,12 +38,13 @@ def surveys(monkeypatch):
         calls.append(settings)
         return found if len(calls) > 1 else None
 
-    def describe_faces(source, time_s, choices, *_):
+    def describe_faces(source, time_s, settings, *_):
+        points = list_points(settings.keep_face, settings.character)
         return [
             {"x": x / 100, "y": 0.5, "radius_x": 0.07, "radius_y": 0.11}
             | {"point": f"{x}%,51%@{float(time_s):.3g}"}
-            | {"chosen_by": [point for point in choices.face_points if point.startswith(f"{x}%")]}
-            | {"kept_by": [point for point in choices.keep_face or () if point.startswith(f"{x}%")]}
+            | {"chosen_by": [point for point in points if point.startswith(f"{x}%")]}
+            | {"kept_by": [point for point in settings.keep_face or () if point.startswith(f"{x}%")]}
             for x in POSITIONS
         ]
 
@@ -141,3 +145,41 @@ def test_a_video_preview_deletes_the_state_that_has_its_survey(tmp_path):
     values = {"source": h264_clip(tmp_path / "a.mp4", frames=2), "at": 0, "seconds": 1, "device": "cpu"}
     render_preview(values | {"folder": tmp_path, "choices": {"style": "none"}}, Meter(lambda state: None))
     assert (tmp_path / "with.mp4").exists() and not (tmp_path / SHOT_STATE).exists()
+
+
+@pytest.mark.parametrize(("option", "expected"), [({}, "off"), ({"face_recognition": "on"}, "on")])
+def test_the_face_picker_follows_the_face_recognition_of_the_style(
+    option, expected, client, surveys, tmp_path, monkeypatch
+):
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
+    models_dir().mkdir(parents=True)
+    (models_dir() / "private.toml").write_text('base = "anime"\nface-recognition = "off"\n')
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=2))
+    body = {"source": source, "character": ["30%,50%:hair=red"], **option}
+    assert client.post("/api/faces", json=body | {"style": "private"}).status_code == 200
+    assert {settings.face_recognition for settings in surveys} == {expected}
+
+
+def test_the_faces_are_listed_although_their_paths_dont_all_fit_into_the_cache(
+    client, surveys, tmp_path, monkeypatch
+):
+    points = [f"{x}%,50%" for x in range(20)]
+    paths = []
+
+    class SlowPath:
+        """It reaches the frame in its second slice of time."""
+
+        def __init__(self, *_):
+            paths.append(self)
+            assert len(paths) < 10 * len(points), "the tracking begins again in every slice"
+            self.slices = 0
+
+        def reach(self, *_):
+            self.slices += 1
+            return self.slices > 1
+
+    monkeypatch.setattr("scenivid.ui.stills.reach_chosen_faces", reach_chosen_faces)
+    monkeypatch.setattr("scenivid.engine.face_paths.FacePath", SlowPath)
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=2))
+    body = {"source": source, "keep_face": points}
+    assert len(client.post("/api/faces", json=body).json()) == len(POSITIONS)
