@@ -1,13 +1,19 @@
 """Measure whether each person is one character across cuts, and only that person.
 
-    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--publish]
+    python eval/cast.py DATA --before CHECKOUT --out DIR [--parts PART...] [--sets tuning test] [--publish]
 
-edits      Renders real edits in both versions, and counts the characters that their main people get. The
-           skin is the 65th percentile between the eyes and the mouth, as a mean of R, G and B.
+Without --parts, the first four are measured.
+
+edits      Cuts each clip of one person into five shots of five frames, with a zoom on every other one. The
+           skin is the 65th percentile between the eyes and the mouth, as a mean of 8-bit R, G and B.
+dialogues  Crops two people of one clip, and cuts between them. The first gets a hair colour by a point.
+excerpts   Compares the paints of an excerpt with those of the whole clip, in the same frames.
+cost       Times the survey of a 1080p clip that is repeated for ten seconds, and for an hour.
+reels      Renders real edits in both versions, and counts the characters that their main people get.
 strangers  Cuts pairs of people with a similar skin tone together, in colour and in black and white, and
            counts those who share a character. The groups of tones are model-labelled.
 cues       Prints `appearance.CUES` for the same people.
-cost       Times a ten-second clip in both versions.
+speed      Times a ten-second clip in both versions.
 
 DIR receives the videos and their logs, which a later run reuses.
 """
@@ -15,33 +21,27 @@ DIR receives the videos and their logs, which a later run reuses.
 from __future__ import annotations
 
 import argparse
-import json
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
-from dataclasses import dataclass
 from fractions import Fraction
 from itertools import combinations
 from pathlib import Path
 from statistics import mode
-from typing import Any
-from unittest.mock import patch
 
-import av
-import cv2
+import cast_edits
 import imageio_ffmpeg
 import numpy as np
 from benchmark import describe_machine, name_commit
 from benchmarks import results
 from benchmarks.clips import Clips
-from programs import HERE, Program, stylize
+from cast_recording import DrawnFace, crop, read_frames, record, render, skin_level, write_frames
+from programs import HERE, stylize
 
-import scenivid
 from scenivid.effects.layers import face_models
-from scenivid.effects.people.layer import Faces
 from scenivid.engine.face_paths import FaceSearch
+from scenivid.perception.faces.appearance import CUES
 from scenivid.perception.people_parser import people_parser
 from scenivid.video.reading.settings import ReadSettings
 
@@ -70,78 +70,17 @@ _RATE_HZ = 12
 _SHOT_SIDE = 320
 _SHOT_RADII = 7
 """The side of a stranger's shot, in radii of the face."""
-_CHEEKS = [50, 101, 118, 5, 347, 330, 280, 425, 205]
-"""Mesh points around the skin between the eyes and the mouth."""
 _TIMED = "reels/food-market.mp4"
 _TIMED_S = 10
 _ROUNDS = 2
-
-
-@dataclass(frozen=True)
-class DrawnFace:
-    """One face in one frame of a result."""
-
-    time_s: float
-    role: int | None
-    """The index of its character; None if it was estimated within its shot."""
-    is_chosen: bool
-    """Whether a `--character` applies to it."""
-    cheeks: list[list[float]]
-    """`_CHEEKS` in pixels."""
-
-
-@dataclass(frozen=True)
-class Recording:
-    """What a run drew."""
-
-    characters: list[str]
-    faces: list[DrawnFace]
-    """By time, and the largest of a frame first."""
-
-    def at(self, time_s: float) -> DrawnFace:
-        """The largest face of the nearest frame that has one."""
-        return min(self.faces, key=lambda face: abs(face.time_s - time_s))
-
-    def count_characters(self, times: tuple[float, ...]) -> int:
-        """A face without a role counts as one more."""
-        roles = [self.at(time_s).role for time_s in times]
-        return len(set(roles) - {None}) + roles.count(None)
-
-
-def record(source: Path, result: Path, **options: Any) -> Recording:
-    """Stylize a clip in this process."""
-    drawn = []
-    update = Faces._update
-
-    def update_and_log(self: Faces, scene: Any, cast: Any) -> Any:
-        faces = update(self, scene, cast)
-        roles = {person.track: person.role for person in cast.people.persons}
-        for track, (face, character) in faces.items():
-            cheeks = face.points[_CHEEKS, :2].tolist()
-            is_chosen = bool(str(character.choices))
-            drawn.append(DrawnFace(float(scene.time_s), roles[track], is_chosen, cheeks))
-        return faces
-
-    with patch.object(Faces, "_update", update_and_log):
-        report = scenivid.stylize(source, result, overwrite=True, **options)
-    return Recording(list(report.characters), drawn)
-
-
-def render(tree: Path, source: Path, result: Path) -> Recording:
-    """`record` with the default options, in a checkout."""
-    log = result.with_suffix(".json")
-    if not log.exists():
-        result.parent.mkdir(exist_ok=True)
-        Program((sys.executable, __file__, "--record", "{source}", "{result}"), tree).used(source, result)
-    stored = json.loads(log.read_text(encoding="utf-8"))
-    return Recording(stored["characters"], [DrawnFace(**face) for face in stored["faces"]])
-
-
-def read_frames(path: Path) -> Iterator[tuple[float, np.ndarray]]:
-    """The time and the RGB of each frame."""
-    with av.open(path) as file:
-        for frame in file.decode(video=0):
-            yield frame.time or 0.0, frame.to_ndarray(format="rgb24")
+_DEFAULT_PARTS = ["edits", "dialogues", "excerpts", "cost"]
+_PARTS = [*_DEFAULT_PARTS, "reels", "strangers", "cues", "speed"]
+_USED_BY = {
+    "before": ("edits", "reels", "speed"),
+    "sets": ("edits", "excerpts"),
+    "publish": ("edits", "reels"),
+}
+"""The options that only some parts read."""
 
 
 def measure_skin(video: Path, faces: list[DrawnFace]) -> float:
@@ -150,13 +89,13 @@ def measure_skin(video: Path, faces: list[DrawnFace]) -> float:
     levels = []
     for face in faces:
         frame = next(rgb for time_s, rgb in frames if time_s > face.time_s - 1e-3)
-        mask = np.zeros(frame.shape[:2], np.uint8)
-        cv2.fillConvexPoly(mask, cv2.convexHull(np.array(face.cheeks, np.int32)), 1)
-        levels.append(np.percentile(frame.mean(2)[mask > 0], 65))
+        level = skin_level(frame, face)
+        assert level is not None, f"the face at {face.time_s} s is outside {video}"
+        levels.append(level)
     return float(np.ptp(levels))
 
 
-def compare_edits(data: Path, trees: dict[str, Path], out: Path) -> results.Figures:
+def compare_reels(data: Path, trees: dict[str, Path], out: Path) -> results.Figures:
     """A row for each edit. `trees` are checkouts, by the end of their columns' names."""
     figures: results.Figures = {}
     for name, people in EDITS.items():
@@ -195,21 +134,9 @@ def crop_shot(clip: Path) -> list[np.ndarray]:
     face = next(iter(FaceSearch(clip, Fraction(0), ReadSettings()).places.values()))
     shot = []
     for _, (_, frame) in zip(range(2 * _SHOT_FRAMES), read_frames(clip), strict=False):
-        whole = np.array(frame.shape[1::-1])
-        side = int(min(_SHOT_RADII * face.radius_y * whole[1], *whole))
-        left, top = np.clip(whole * (face.x, face.y) - side / 2, 0, whole - side).astype(int)
-        crop = frame[top : top + side, left : left + side]
-        shot.append(cv2.resize(crop, (_SHOT_SIDE, _SHOT_SIDE), interpolation=cv2.INTER_AREA))
+        side = min(_SHOT_RADII * face.radius_y * len(frame), *frame.shape[:2])
+        shot.append(crop(frame, face.x, face.y, np.full(2, side), np.full(2, _SHOT_SIDE)))
     return shot[::2]
-
-
-def write_frames(path: Path, frames: list[np.ndarray], is_grey: bool) -> None:
-    with av.open(path, "w") as file:
-        stream = file.add_stream("libx264", _RATE_HZ, {"crf": "14"}, width=_SHOT_SIDE, height=_SHOT_SIDE)
-        for rgb in frames:
-            frame = av.VideoFrame.from_ndarray(rgb, "rgb24")
-            file.mux(stream.encode(frame.reformat(format="gray") if is_grey else frame))
-        file.mux(stream.encode())
 
 
 def share_character(pair: Path, cut: int, face_recognition: str) -> bool:
@@ -232,15 +159,13 @@ def check_strangers(data: Path, out: Path) -> None:
             shared = []
             for index, shot in enumerate(shots):
                 pair = out / f"{tone}-{index}-{step}.mp4"
-                write_frames(pair, shot + shots[(index + step) % len(shots)], is_grey=step > 1)
+                write_frames(pair, shot + shots[(index + step) % len(shots)], _RATE_HZ, is_grey=step > 1)
                 shared.append([share_character(pair, len(shot), value) for value in ("on", "off")])
             by_faces, by_colours = np.sum(shared, 0)
             print(f"| {tone} | {footage} | {len(shots)} | {by_faces} | {by_colours} |", flush=True)
 
 
 def measure_cues(data: Path) -> None:
-    from scenivid.perception.faces.appearance import CUES  # `record` also runs in versions without them
-
     models = face_models([])
     assert models is not None, "run `scenivid weights fetch faces`"
     views = []
@@ -264,35 +189,54 @@ def compare_costs(clip: Path, before: Path, out: Path) -> None:
     print(f"Peak memory: {old_mb:.0f} MB before, {new_mb:.0f} MB now")
 
 
-def main() -> None:
-    if sys.argv[1:2] == ["--record"]:
-        result = Path(sys.argv[3])
-        log = json.dumps(record(Path(sys.argv[2]), result), default=vars)
-        result.with_suffix(".json").write_text(log, encoding="utf-8")
-        return
-    parts = ["edits", "strangers", "cues", "cost"]
+def parse_options() -> argparse.Namespace:
+    """An option that none of the parts reads gets a warning."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path)
-    parser.add_argument("--before", type=Path, required=True)
+    parser.add_argument("--before", type=Path, help="the checkout of the version to compare with")
     parser.add_argument("--out", type=Path, required=True)
-    # The options of 1.8.0 are accepted too.
-    parser.add_argument("--parts", nargs="+", default=parts)
-    parser.add_argument("--sets", nargs="+", help=argparse.SUPPRESS)
-    parser.add_argument("--publish", action="store_true", help="store the edits' figures for the manual")
+    parser.add_argument("--parts", nargs="+", choices=_PARTS, default=_DEFAULT_PARTS, metavar="PART")
+    parser.add_argument("--sets", nargs="+", choices=cast_edits.SETS, help="the clips of edits and excerpts")
+    parser.add_argument("--publish", action="store_true", help="store edits or reels for the manual")
     options = parser.parse_args()
-    data, before, out = (path.resolve() for path in (options.data, options.before, options.out))
+    parts = set(options.parts)
+    if options.before is None and (comparing := parts.intersection(_USED_BY["before"])):
+        parser.error(f"--before is required for {' and '.join(sorted(comparing))}")
+    if options.publish and parts.issuperset(_USED_BY["publish"]):
+        parser.error("--publish stores edits and reels in the same table: choose one of them")
+    for name, readers in _USED_BY.items():
+        if getattr(options, name) and parts.isdisjoint(readers):
+            print(f"warning: --{name} has no effect without --parts {' or '.join(readers)}", file=sys.stderr)
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    data, out = options.data.resolve(), options.out.resolve()
+    before = options.before and options.before.resolve()
     out.mkdir(parents=True, exist_ok=True)
-    if {"edits", "excerpts"} & set(options.parts):
-        began = time.perf_counter()
-        figures = compare_edits(data, {"": HERE, f", {results.BEFORE}": before}, out)
+    sets = [cast_edits.SETS[name] for name in options.sets or cast_edits.SETS]
+    clips = [data / f"{name}.mp4" for names in sets for name in names.split()]
+    began = time.perf_counter()
+    figures = None
+    if "edits" in options.parts:
+        figures = cast_edits.compare_edits(clips, {"before": before, "now": HERE}, out)
+    if "reels" in options.parts:
+        figures = compare_reels(data, {"": HERE, f", {results.BEFORE}": before}, out)
         print(results.section_table(results.CUTS, figures))
-        if options.publish:
-            publish(figures, before, time.perf_counter() - began)
-    if {"strangers", "dialogues"} & set(options.parts):
+    if figures and options.publish:
+        publish(figures, before, time.perf_counter() - began)
+    if "dialogues" in options.parts:
+        cast_edits.check_dialogues(data, out)
+    if "excerpts" in options.parts:
+        cast_edits.check_excerpts(clips, out)
+    if "cost" in options.parts:
+        cast_edits.time_survey(data, out)
+    if "strangers" in options.parts:
         check_strangers(data, out)
     if "cues" in options.parts:
         measure_cues(data)
-    if "cost" in options.parts:
+    if "speed" in options.parts:
         compare_costs(data / _TIMED, before, out)
 
 

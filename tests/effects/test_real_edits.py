@@ -5,7 +5,8 @@ from fractions import Fraction
 
 import imageio_ffmpeg
 import pytest
-from cast import EDITS, record
+from cast import EDITS
+from cast_recording import record
 
 from scenivid import probe
 from scenivid.engine.face_paths import FacePath, FaceSearch
