@@ -114,6 +114,8 @@ class ChosenFaces:
         by_role, by_path = [], []
         for target, choices in self.characters:
             seen = self._find(target, pts) if self._needs_path(target, pts, everybody) else None
+            if seen is not None and seen.is_replaced and person.role not in (None, target.role):
+                continue  # a short shot of somebody else
             if seen is None and target.role == person.role:
                 by_role.append(choices)
             elif seen is not None and seen.is_same_face(place):

@@ -104,6 +104,8 @@ class Sighting:
     """The faces that are known to be other people's. One of them may be hiding it."""
     lost_s: Fraction | None = None
     """In the frame in which the search is given up, the time at which the face was last seen."""
+    is_replaced: bool = False
+    """Whether the face in its place looks different: it is covered, or a cut wasn't detected."""
 
     def is_same_face(self, face: FacePlace) -> bool:
         return self.place.is_same_face(face) and all(one.distance(face) > _SAME_PLACE for one in self.others)
@@ -186,7 +188,7 @@ class FaceSearch:
                     yield from hidden
                     yield replace(hidden[-1] if hidden else last, lost_s=last.time_s)
                     return
-                replaced.append(Sighting(time_s, last.place, _places(others, canvas)))
+                replaced.append(Sighting(time_s, last.place, _places(others, canvas), is_replaced=True))
             elif unseen_s > _LONGEST_ABSENCE_S:
                 yield from hidden
                 yield replace(last, time_s=time_s, others=_places(others, canvas), lost_s=last.time_s)
