@@ -29,7 +29,7 @@ from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
-from scenivid.ui.storage import UPLOAD, Storage, new_id, strip_folders
+from scenivid.ui.storage import UPLOAD, Storage, new_id, read_object, strip_folders
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
 from scenivid.ui.work.jobs import FLICKER, JobStore, UiJob, result_name
 from scenivid.ui.work.preview import PREVIEW_S, SHOT_STATE, count_frames
@@ -261,11 +261,9 @@ class UiService:
 
     def views(self, job: UiJob) -> dict[str, Any]:
         """Return the file and time offset of a job's playable source and result, or raise `InputError`."""
-        try:
-            values = json.loads((self.queue.jobs.folder(job) / VIEWS).read_text(encoding="utf-8"))
-        except (OSError, ValueError):
-            raise InputError(f"the views of job {job.number} have not been created yet") from None
-        return dict(values)
+        if (views := read_object(self.queue.jobs.folder(job) / VIEWS)) is None:
+            raise InputError(f"the views of job {job.number} have not been created yet")
+        return views
 
     def command(self, user: str, name: str, choices: Choices) -> dict[str, Any]:
         """Return the equivalent command line, with the user's file names instead of the server's paths."""

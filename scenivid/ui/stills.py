@@ -114,18 +114,11 @@ class StillRenderer:
         raise InputError("this preview has expired: request it again")
 
     def submit(
-        self,
-        user: str,
-        source: SourceFile,
-        at: float,
-        choices: Choices,
-        thumbnail: bool = False,
-        background: bool = False,
-        **options: Any,
+        self, user: str, source: SourceFile, at: float, choices: Choices, **options: Any
     ) -> Future[Still]:
-        """Queue a single-frame preview on the renderer's threads, leaving the server's free for transfers."""
-        still = partial(self.still, user, source, at, choices, thumbnail, background=background, **options)
-        return self._threads[thumbnail or background].submit(still)
+        """Queue `still` on the renderer's threads, leaving the server's free for transfers."""
+        low_priority = bool(options.get("thumbnail") or options.get("background"))
+        return self._threads[low_priority].submit(self.still, user, source, at, choices, **options)
 
     def close(self) -> None:
         """Cancel the pending stills; the one being rendered is finished."""

@@ -10,6 +10,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import re
 import secrets
@@ -17,6 +18,7 @@ import shutil
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from scenivid.machine.paths import is_reserved_name
 
@@ -113,6 +115,16 @@ def strip_folders(text: str, *folders: Path) -> str:
     for folder in folders:
         text = text.replace(f"{folder}{os.sep}", "")
     return text
+
+
+def read_object(path: Path) -> dict[str, Any] | None:
+    """Return the JSON object on the last line of a file; None if there is none."""
+    try:
+        text = path.read_text(encoding="utf-8").strip()
+        values = json.loads(text.splitlines()[-1]) if text else None
+    except (OSError, ValueError):
+        return None
+    return values if isinstance(values, dict) else None
 
 
 def folder_size(folder: Path) -> int:

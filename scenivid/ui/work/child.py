@@ -57,13 +57,15 @@ class Child:
             return self._process.wait()
 
     def stop(self) -> None:
-        self._close_input()
+        close_input(self._process)
         start_timer(KILL_TIMEOUT_S, self._process.kill)
 
-    def _close_input(self) -> None:
+
+def close_input(process: subprocess.Popen[bytes] | None) -> None:
+    """Ask a process from `start_process` to end."""
+    if process is not None and process.stdin is not None:
         with contextlib.suppress(OSError):
-            if self._process.stdin is not None:
-                self._process.stdin.close()
+            process.stdin.close()
 
 
 def start_process(module: str, arguments: Sequence[str], stdout: IO[bytes] | int) -> subprocess.Popen[bytes]:

@@ -19,7 +19,7 @@ from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.sources import SourceFile
-from scenivid.ui.storage import Storage, clean_name, is_id, strip_folders
+from scenivid.ui.storage import Storage, clean_name, is_id, read_object, strip_folders
 from scenivid.ui.work.latest_frame import latest_time
 
 JobState = Literal["queued", "running", "stopped", "failed", "done"]
@@ -154,7 +154,7 @@ class JobStore:
 
     def report(self, job: UiJob) -> dict[str, Any] | None:
         """Return the run's final report, or None if it hasn't finished."""
-        return _json(self.folder(job) / REPORT)
+        return read_object(self.folder(job) / REPORT)
 
     def as_json(self, job: UiJob) -> dict[str, Any]:
         """Serialize a job for the API, without any server path that the user didn't name."""
@@ -191,7 +191,7 @@ class JobStore:
             **{name: report.get(name) for name in ("frames", "keyframes")},
             "seconds": seconds,
             "keyframe_seconds": report.get("keyframe_seconds", 0.0) + job.propagation_seconds,
-            "flicker": _json(self.folder(job) / FLICKER) if done else None,
+            "flicker": read_object(self.folder(job) / FLICKER) if done else None,
         }
 
 
@@ -218,12 +218,3 @@ def _read(path: Path) -> UiJob:
     values["pictures"] = tuple(map(Path, values.get("pictures", ())))
     values["files"] = as_paths(values.get("files", {}))
     return UiJob(**values)
-
-
-def _json(path: Path) -> dict[str, Any] | None:
-    try:
-        text = path.read_text(encoding="utf-8").strip()
-        values = json.loads(text.splitlines()[-1]) if text else None
-    except (OSError, ValueError):
-        return None
-    return values if isinstance(values, dict) else None

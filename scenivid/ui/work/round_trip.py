@@ -18,7 +18,7 @@ from scenivid.machine.atomic import write_file
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices, exact_time, format_value
 from scenivid.ui.sources import Sources
-from scenivid.ui.storage import Storage
+from scenivid.ui.storage import Storage, read_object
 
 ROUND_TRIP_TASKS = ("sheets", "locating")
 _RESULT = "result.json"
@@ -76,10 +76,7 @@ def locate_images(values: Mapping[str, Any], meter: Meter) -> None:
 
 def read_result(folder: Path) -> dict[str, Any]:
     """Return a task's fields for the API, such as `sheets`; there are none until the task has finished."""
-    try:
-        return dict(json.loads((folder / _RESULT).read_text(encoding="utf-8")))
-    except (OSError, ValueError):
-        return {}
+    return read_object(folder / _RESULT) or {}
 
 
 def _settings(values: Mapping[str, Any]) -> StylizeSettings:

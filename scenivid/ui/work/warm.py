@@ -18,6 +18,7 @@ from scenivid.ui.work.child import (
     KILL_TIMEOUT_S,
     Child,
     ChildCommand,
+    close_input,
     read_events,
     start_process,
     start_timer,
@@ -105,7 +106,7 @@ class WarmWorker:
             if self._running is not command:
                 return
             if command.ends_process:
-                self._close_input()
+                close_input(self._process)
             else:
                 self._send("stop")
             if command.kind != "warm-up":  # which only loads what the next command needs too
@@ -115,7 +116,7 @@ class WarmWorker:
         """End the process. Commands other than a warm-up must have ended."""
         with self._lock:
             self._closed = True
-            self._close_input()
+            close_input(self._process)
             self._schedule_kill(KILL_TIMEOUT_S)
         with self._turn, self._lock:
             self._discard_process()
@@ -126,11 +127,6 @@ class WarmWorker:
         with contextlib.suppress(OSError, ValueError):  # it has died, which its reader notices
             self._process.stdin.write(f"{json.dumps(message)}\n".encode())
             self._process.stdin.flush()
-
-    def _close_input(self) -> None:
-        with contextlib.suppress(OSError):
-            if self._process is not None and self._process.stdin is not None:
-                self._process.stdin.close()
 
     def _schedule_kill(self, seconds: float | None) -> None:
         """Replace the time after which the process is killed; None is never."""
@@ -148,7 +144,7 @@ class WarmWorker:
 
     def _discard_process(self) -> None:
         if self._process is not None:
-            self._close_input()
+            close_input(self._process)
             with self._process:
                 self._process.kill()
         self._process = self._warmed = None
