@@ -13,18 +13,19 @@ from scenivid.anime.character_choices import NAMED_VALUES
 from scenivid.cli import terminal
 from scenivid.cli.command import spellings
 from scenivid.cli.parameters import (
-    CharacterText,
+    CheckedText,
     CountOrWord,
     FiniteRange,
     FrameRate,
-    FrameSize,
     NonEmptyPath,
     Seconds,
 )
+from scenivid.engine.face_point import parse_character
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.options import LIVE, OPTIONS, PLAIN_STYLE, Option, options_used_in
+from scenivid.video.size import OutputSize
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
@@ -116,7 +117,7 @@ def _parameter_type(option: Option) -> click.ParamType[Any] | None:
         "path": NonEmptyPath(),
         "time": Seconds(),
         "rate": FrameRate(),
-        "size": FrameSize(),
+        "size": CheckedText("size", OutputSize.parse),
     }
     return types.get(option.kind)
 
@@ -160,7 +161,8 @@ _SINGLE_VIDEO = ("start", "duration", "stream")
 """Settings that apply to a single video, and therefore not to `batch`."""
 _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
     "character": click.option(
-        "--character", type=CharacterText(), multiple=True, metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
+        "--character", type=CheckedText("choices", parse_character), multiple=True,
+        metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
         help="Choose how --faces anime draws the person at this point in every shot, or everyone;"
              " repeatable. The keys are"
              " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name; "

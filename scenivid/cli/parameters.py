@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 import click
 
-from scenivid.engine.face_point import parse_character
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.text import parse_time
-from scenivid.video.size import OutputSize
 
 
 class NonEmptyPath(click.Path):
@@ -56,14 +55,16 @@ class FrameRate(click.ParamType):  # type: ignore[type-arg]
         return rate
 
 
-class FrameSize(click.ParamType):  # type: ignore[type-arg]
-    """An output size: 720p, 1280x720, 50% or source."""
+class CheckedText(click.ParamType):  # type: ignore[type-arg]
+    """Text that `parse` accepts. It is checked here, so that an error names config.toml or the variable."""
 
-    name = "size"
+    def __init__(self, name: str, parse: Callable[[str], object]) -> None:
+        self.name = name
+        self._parse = parse
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
         try:
-            OutputSize.parse(value)
+            self._parse(value)
         except ConfigError as exc:
             self.fail(str(exc))
         return str(value)
@@ -99,16 +100,3 @@ class FiniteRange(click.FloatRange):
         if not math.isfinite(number):
             self.fail(f"{value!r} is not a number")
         return number
-
-
-class CharacterText(click.ParamType):  # type: ignore[type-arg]
-    """A value of `--character`. It is checked here, so that an error names config.toml or the variable."""
-
-    name = "choices"
-
-    def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
-        try:
-            parse_character(value)
-        except ConfigError as exc:
-            self.fail(str(exc))
-        return str(value)

@@ -151,28 +151,28 @@ class AdaptiveSize:
         self._headroom_s = self._since_slow_s = 0.0
         self._retry_s = _RETRY_S
 
-    def record(self, seconds: float) -> bool:
-        """Record the processing time of a frame; return True if `side` has changed."""
+    def record(self, seconds: float) -> None:
+        """Record the processing time of a frame, which may change `side`."""
         self._times.append(seconds)
         min_frames = _MEDIAN_FRAMES if self._measured else _MEDIAN_FRAMES // 2
         if self._fixed or len(self._times) < min_frames:
-            return False
+            return
         median = sorted(self._times)[len(self._times) // 2]
         target = self._best_side(median)
         if target < self.side and median > self._budget_s:
             self._too_large, self._since_slow_s = min(self._too_large, self.side), 0.0
-            return self._set_side(target)
+            self._set_side(target)
+            return
         self._since_slow_s += max(seconds, self._budget_s)
         if self._since_slow_s > self._retry_s and self._too_large < self._largest:
             self._too_large, self._since_slow_s, self._retry_s = self._largest, 0.0, 2 * self._retry_s
         if target > self.side:
             self._headroom_s += max(seconds, self._budget_s)
             if not self._measured or self._headroom_s > _STEP_UP_S:
-                return self._set_side(target)
+                self._set_side(target)
         else:
             self._headroom_s = 0.0
         self._measured = True
-        return False
 
     def _best_side(self, seconds: float) -> int:
         """Return the largest shorter side that should reach the frame rate, if a frame takes `seconds`."""
@@ -180,11 +180,10 @@ class AdaptiveSize:
         sides = [side for side in self._sides if side <= limit and side < self._too_large]
         return sides[-1] if sides else self._sides[0]
 
-    def _set_side(self, side: int) -> bool:
-        changed, self.side = side != self.side, side
+    def _set_side(self, side: int) -> None:
+        self.side = side
         self._times.clear()
         self._headroom_s, self._measured = 0.0, True
-        return changed
 
 
 class _LiveStylizer:

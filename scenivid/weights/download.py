@@ -192,9 +192,9 @@ def host_of(weights: PublishedWeights) -> str:
     return "{0.scheme}://{0.netloc}".format(urlsplit(mirror_url(weights.url)))
 
 
-def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
+def reachable(host: str) -> bool:
     """Whether anything answers at `host` in time, name resolution and proxies included."""
-    return start_probe(host, urlopen)("model weights")
+    return start_probe(host, None)("model weights")
 
 
 @cache

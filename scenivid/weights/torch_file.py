@@ -71,7 +71,7 @@ def read_state(path: Path) -> dict[str, Tensor]:
     return dict(state)
 
 
-def open_script(path: Path, device: torch.device | str = "cpu") -> torch.jit.ScriptModule:
+def open_script(path: Path) -> torch.jit.ScriptModule:
     """Load a TorchScript file; raise a CheckpointError if that fails, or is unsafe with this torch."""
     if not path.is_file():
         raise CheckpointError(f"no such file: {path}")
@@ -79,7 +79,7 @@ def open_script(path: Path, device: torch.device | str = "cpu") -> torch.jit.Scr
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # TorchScript is deprecated; the file was published in it
-            script: torch.jit.ScriptModule = torch.jit.load(str(path), map_location=device)  # type: ignore[no-untyped-call]
+            script: torch.jit.ScriptModule = torch.jit.load(str(path), map_location="cpu")  # type: ignore[no-untyped-call]
     except (RuntimeError, OSError, ValueError) as exc:
         raise CheckpointError(f"{path} can't be read as TorchScript: delete it to download it again") from exc
     return script

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.errors import InputError, count_noun
+from scenivid.video.content_match import nearest
 from scenivid.video.reading.timestamps.timeline import format_seconds
 
 MAX_MISSING_FRAMES = 8
@@ -170,14 +171,10 @@ def _list_alternatives(pairing: _Pairing) -> list[_Pairing]:
 
 def _match_times(stylized: NDArray[np.float64], targets: NDArray[np.float64]) -> NDArray[np.int64]:
     """For each target time, pick its mutual nearest stylized frame, or else the last one assigned so far."""
-    owner, nearest = _nearest_index(targets, stylized), _nearest_index(stylized, targets)
+    owner, closest = nearest(targets, stylized), nearest(stylized, targets)
     order = np.arange(len(targets))
     previous = np.maximum(np.searchsorted(owner, order, "right") - 1, 0)
-    return np.where(owner[nearest] == order, nearest, np.minimum(previous, nearest))
-
-
-def _nearest_index(sorted_times: NDArray[np.float64], queries: NDArray[np.float64]) -> NDArray[np.int64]:
-    return np.searchsorted((sorted_times[1:] + sorted_times[:-1]) / 2, queries)
+    return np.where(owner[closest] == order, closest, np.minimum(previous, closest))
 
 
 def _describe(

@@ -242,11 +242,9 @@ def frame_times(reader: VideoReader, rate_hz: Fraction | None = None, max_step: 
         return None
     name = info.path.name or str(info.path)
     positions = sequence_positions(info.names, max_step) if len(info.names) > 1 else np.arange(len(seconds))
-    if rate_hz is not None:
-        rate = float(rate_hz)
-        return FrameTimes(name, positions / rate, float(positions[-1] + 1) / rate, positions)
     duration_s = float(info.duration or 0) or float(seconds[-1]) + 1 / float(info.rate_hz)
-    return FrameTimes(name, seconds, duration_s, positions, timed=not info.names)
+    times = FrameTimes(name, seconds, duration_s, positions, timed=not info.names)
+    return times if rate_hz is None else times.at_rate(float(rate_hz))
 
 
 def to_sdr_image(clip: Clip, info: VideoInfo, size: tuple[int, int]) -> PlanarImage:

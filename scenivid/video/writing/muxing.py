@@ -32,6 +32,7 @@ from scenivid.video.headers.animation import set_last_apng_delay
 from scenivid.video.headers.ebml import element, read_element_header
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.integrity.mov import child_boxes, find_moov
+from scenivid.video.writing.images.image_writer import pixel_aspect_notes
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
 from scenivid.video.writing.video_track.segments import AddVideoStream
@@ -199,10 +200,7 @@ class Muxer:
         if aspect == 1 or self._container.exact_end:  # the mov muxer takes it from the encoder
             return
         if self._container.muxer not in MATROSKA or not set_pixel_aspect(self._part, aspect):
-            self.notes.append(
-                f"the pixel aspect ratio {aspect.numerator}:{aspect.denominator} can't be stored in "
-                f"{self._container.suffix}"
-            )
+            self.notes += pixel_aspect_notes(self._info, self._container.suffix)
 
 
 def count_displayed_frames(container: av.container.InputContainer) -> int:
