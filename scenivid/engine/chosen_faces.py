@@ -21,6 +21,7 @@ from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
+from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import Person
@@ -40,7 +41,12 @@ class _Target:
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
     role: int | None = None
-    """That of a `--character`, after `assign_roles`."""
+    """Set by `assign_roles`. It stays None for a kept face that the survey has missed."""
+
+    def is_at(self, seen: Sighting, person: Person) -> bool:
+        """Whether a person is this face, and not somebody else between two undetected cuts."""
+        is_other = seen.is_replaced and person.role not in (None, self.role)
+        return not is_other and seen.is_same_face(FacePlace.around(person.place))
 
 
 @dataclass(frozen=True)
@@ -89,12 +95,16 @@ class ChosenFaces:
     def assign_roles(
         self, survey: Survey, models: PeopleModels, parser: Parser
     ) -> tuple[ChosenFaces, Survey]:
-        """Find each point's person in a survey, and add those whom it has missed."""
+        """Find each point's person in a survey, and add the characters that it has missed."""
+        kept = [
+            replace(one, role=match_person(survey.roster, one.path.read_appearance(models, parser)).person)
+            for one in self.kept
+        ]
         characters = []
         for target, choices in self.characters:
             survey, role = survey.include(target.path.read_appearance(models, parser))
             characters.append((replace(target, role=role), choices))
-        return replace(self, characters=characters), survey
+        return replace(self, kept=kept, characters=characters), survey
 
     def choose_for_role(self, role: int) -> CharacterChoices:
         """The choices for a person, outside the shots of the points."""
@@ -108,17 +118,14 @@ class ChosenFaces:
             pts: the frame's timestamp in the source, in seconds.
             everybody: all persons of that frame.
         """
-        place = FacePlace.around(person.place)
-        if any((seen := self._find(target, pts)) and seen.is_same_face(place) for target in self.kept):
+        if any((seen := self._find(target, pts)) and target.is_at(seen, person) for target in self.kept):
             return None
         by_role, by_path = [], []
         for target, choices in self.characters:
             seen = self._find(target, pts) if self._needs_path(target, pts, everybody) else None
-            if seen is not None and seen.is_replaced and person.role not in (None, target.role):
-                continue  # a short shot of somebody else
             if seen is None and target.role == person.role:
                 by_role.append(choices)
-            elif seen is not None and seen.is_same_face(place):
+            elif seen is not None and target.is_at(seen, person):
                 by_path.append(choices)
         return reduce(or_, by_role + by_path, self.everyone)
 

@@ -1,4 +1,4 @@
-"""Whom `--character` means in frames in which another face has briefly taken the place of the chosen one."""
+"""Whom a point means in frames in which another face has briefly taken the place of the chosen one."""
 
 from fractions import Fraction
 from types import SimpleNamespace
@@ -19,9 +19,11 @@ GREEN = CharacterChoices(hair=(0, 1, 0))
     ("is_replaced", "role", "is_chosen"),
     [(True, 1, False), (True, 0, True), (True, None, True), (False, 1, True)],
 )
-def test_a_known_other_person_in_a_short_undetected_shot_keeps_their_own_hair(is_replaced, role, is_chosen):
+def test_somebody_else_between_undetected_cuts_is_neither_recoloured_nor_kept(is_replaced, role, is_chosen):
     sighting = Sighting(Fraction(0), FacePlace.around(HEAD), is_replaced=is_replaced)
     path = SimpleNamespace(at=lambda _: sighting, is_near=lambda _: True, describe_loss=lambda _: None)
     faces = ChosenFaces([], CharacterChoices(), [(_Target("--character", path, Fraction(0), 0), GREEN)], [])
     person = SimpleNamespace(place=HEAD, role=role)
     assert (faces.choose(Fraction(0), person, [person]) == GREEN) == is_chosen
+    faces = ChosenFaces([_Target("--keep-face", path, Fraction(0), 0)], CharacterChoices(), [], [])
+    assert (faces.choose(Fraction(0), person, [person]) is None) == is_chosen
