@@ -14,9 +14,11 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
 from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.fader import HANDOVER_S
-from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse_head
+from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, Head, parse_head
 from scenivid.perception.faces.headwear import find_headwear
+from scenivid.perception.faces.neighbours import exclude_neighbours
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.roster import RosterEntry, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
@@ -120,12 +122,11 @@ class PeopleTracker:
         tracks = FaceTracker(self.models, source, motion, now.step, self.most_faces).follow(
             tracks, detections
         )
+        meshes = [one.face for one in tracks if one.has_mesh]
         faces = {}
         heads = {}
         for track in tracks:
-            parts = self._parse(before, track, source) if track.needs_parsing else None
-            if parts is not None and not track.has_mesh:  # it has no outline that would keep it off them
-                parts = exclude_faces(parts, track.face, (one.face for one in tracks if one.has_mesh))
+            parts = self._parse(before, track, meshes, source) if track.needs_parsing else None
             seen = carry_observation(before.faces.get(track.number), track, parts)
             heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
             if self.examines_hats and track.number not in before.faces:
@@ -145,12 +146,13 @@ class PeopleTracker:
             heads={number: head.with_frame(_NO_FRAME) for number, head in heads.items()},
         )
 
-    def _parse(self, before: People, track: FaceTrack, source: Canvas) -> Array:
+    def _parse(self, before: People, track: FaceTrack, meshes: Sequence[Face], source: Canvas) -> Array:
         """A small head is enlarged if it may have a beard, whose shape the parser would miss otherwise."""
         may_have_beard = track.number not in before.faces or any(
             one.track == track.number and one.accessories.beard.on for one in before.persons
         )
-        return parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
+        parts = parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
+        return exclude_neighbours(Head(track.face, source, parts, COARSE_GRID), track.has_mesh, meshes)
 
     def _examine(
         self, persons: list[Person], faces: Mapping[int, Observation], heads: Mapping[int, Head], now: People

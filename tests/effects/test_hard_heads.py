@@ -15,7 +15,7 @@ from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories, eye_votes, placement
 from scenivid.perception.faces.expression import LOWERED_GAZE
-from scenivid.perception.faces.head import exclude_faces, parser_view
+from scenivid.perception.faces.head import parser_view
 from scenivid.perception.faces.landmarks import mesh_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import EYE, FACE, MOUTH, SHUT_EYE, SKIN
@@ -184,14 +184,6 @@ def test_a_mesh_that_is_squeezed_into_the_frame_invents_no_mouth(studio):
     (rig := FaceRig(parser, studio))(studio.scene(replace(LARGE, y=100)))
     visibility = rig.people.faces[0].visibility
     assert visibility.skin.on and not (visibility.drawn.on or visibility.has_features)
-
-
-def test_a_neighbours_face_is_plain_skin_without_eyes():
-    parts = np.zeros((MOUTH + 1, 48, 48), np.float32)
-    parts[[FACE, EYE]] = 1
-    own = exclude_faces(parts, LARGE.face, [replace(LARGE, x=LARGE.x + 2 * LARGE.unit).face])
-    assert own[[FACE, EYE, SKIN], 22, 41].tolist() == [0, 0, 1]
-    assert own[[FACE, EYE, SKIN], 22, 20].tolist() == [1, 1, 0]
 
 
 def lengths_of_runs(values):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 
@@ -18,14 +17,12 @@ from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import LIPS, Face
 from scenivid.perception.people_parser import (
-    BROW,
     EYE,
     FACE,
     FACIAL_HAIR,
     GLASSES,
     MOUTH,
     SHUT_EYE,
-    SKIN,
     Parser,
 )
 
@@ -344,20 +341,6 @@ def map_to_crop(face: Face, crop: View, frame_size: tuple[int, int], size: tuple
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
     return parser(brighten(parser_view(grid.parser_side).then(face.matrix).read(source)))
-
-
-def exclude_faces(parts: Array, face: Face, others: Iterable[Face]) -> Array:
-    """The result of `parse_head` with other people's faces as plain skin, which has no features."""
-    to_parts = invert(compose(face.matrix, parser_view(parts.shape[1]).matrix))
-    theirs = np.zeros_like(parts[FACE])
-    for other in others:
-        cv.fillConvexPoly(
-            theirs, cv.convexHull(map_points(to_parts, other.points[:, :2]).astype(np.int32)), 1.0
-        )
-    own = parts.copy()
-    own[SKIN] += theirs * parts[FACE]
-    own[[FACE, EYE, SHUT_EYE, BROW, MOUTH]] *= 1 - theirs
-    return own
 
 
 def measure_difference(relative: Array, units: Array) -> Array:

@@ -18,14 +18,13 @@ from scenivid.imaging.geometry import Array, follow_share, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parser
-from scenivid.perception.faces.face import CROWN, Face
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.grid_flow import GridFlow
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference
+from scenivid.perception.faces.neighbours import find_own_zone
 from scenivid.perception.hands.cover import find_hands
 from scenivid.perception.hands.hand import Hand
 
-_OWN_MARGIN = 0.25  # how far a face may reach beyond its mesh
-_SCALP = (0, -1.0)  # and above it
 _INNER_MARGIN = -0.12  # other skin within this lies in front of the face
 _SURE = (0.3, 0.7)  # the probability of a face
 _BARE = (0.15, 0.5)  # that of any skin
@@ -70,7 +69,7 @@ class LabelMap:
 
     def __getitem__(self, labels: Label | tuple[Label, ...]) -> Array:
         """The share of one label, or of any of several."""
-        return np.asarray(self.planes[np.atleast_1d(labels)].sum(0))
+        return np.asarray(self.planes[labels] if isinstance(labels, Label) else self.planes[[*labels]].sum(0))
 
     def follow(self, head: Head, motion: PlaneMotion | None) -> LabelMap:
         """Carry the map onto the next frame. Most of it moves with the head."""
@@ -112,10 +111,7 @@ def fuse_labels(
     free = np.ones_like(bare)
     if neighbours:
         free -= grid.zone(*(head.to_head(other.points[:, :2]) for other in neighbours)) * (1 - inner)
-    own = free
-    if has_mesh:
-        crown = head.face.mesh[CROWN]
-        own = free * grid.zone(head.face.mesh, np.vstack([crown, crown + _SCALP]), margin=_OWN_MARGIN)
+    own = free * find_own_zone(head) if has_mesh else free
     hand, disputed = find_hands(head, hands, bare, inner, np.maximum(facial + bare, skin))
     neck = (bare - hand).clip(0) * free * (1 - disputed) * _confirm_neck(head, bare, skin * (1 - facial))
     neck *= _find_attached(facial * own + facial_hair, bare, hand, grid)
