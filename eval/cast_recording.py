@@ -82,7 +82,8 @@ def record(source: Path, result: Path, **options: Any) -> Recording:
                 design=next(iter(character.designs)) if character.known.on else None,
                 has_beard=bool(character.attire.beard > 0.5),
             )
-            for track, (face, character) in faces.items()
+            for track, (_, character) in faces.items()
+            for face in [cast.people.faces[track].track.face]
         )
         return faces
 

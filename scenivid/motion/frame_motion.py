@@ -7,6 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
+from scenivid.imaging.geometry import Array, sample_at
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.camera import Homography, fit_camera
@@ -55,6 +56,11 @@ class PlaneMotion:
             for part, axis in zip(cv.split(self.flow), (1, 0), strict=True)
         )
         return u, v
+
+    def sample(self, points: Array, size: tuple[int, ...]) -> Array:
+        """The flow at points of a frame of this height and width, in its pixels, [..., 2]."""
+        scale = np.divide(self.flow.shape[:2], size)[::-1]
+        return np.asarray(sample_at(self.flow, (points + 0.5) * scale - 0.5) / scale)
 
     def camera_flow(self, size: tuple[int, ...]) -> Plane:
         """The flow that the camera alone causes, as a fraction of the frame's sides, [*size, 2]."""

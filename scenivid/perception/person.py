@@ -131,8 +131,7 @@ class Person:
         """Follow a head without its face. At the border, it waits for as long as the body shows."""
         centre = self.place.centre
         if motion is not None:
-            size = np.array(motion.flow.shape[1::-1])
-            centre = (centre - sample_at(motion.flow, (centre * size - 0.5)[None])[0] / size).clip(0, 1)
+            centre = (centre - motion.sample(centre[None] - 0.5, (1, 1))[0]).clip(0, 1)
         place = replace(self.place, centre=centre)
         place, absence = _fit_to_matte(place, matte, elapsed_s) if matte else (place, 1.0)
         presence = self.presence * (1 - absence * approach_share(elapsed_s, _LEAVING_S))

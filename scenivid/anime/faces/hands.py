@@ -62,21 +62,20 @@ def keep_hands(cel: Cel, head: Head, labels: LabelMap, hands: Sequence[Hand], le
     cover = grid.region(outline)
     with cel.protect(cover):
         yield
-    behind = (labels[Label.FACE, Label.FACIAL_HAIR, Label.NECK]) * _fade_border(labels)
+    fade = _fade_border(labels)
+    behind = labels[Label.FACE, Label.FACIAL_HAIR, Label.NECK] * fade
     shadow = cel.through(_SHADOW_FALL).through(labels.grid.view.matrix).region(outline)
     shadow.erase(cover)
     cel.multiply(shadow * grid.image(ramp(behind + labels[Label.HAND], *_SHADED)), _SHADOW, level)
 
-    pen = level * cel.pen * cel.line_width * labels.grid.unit * _fade_border(labels)
+    pen = level * cel.pen * cel.line_width * labels.grid.unit * fade
     ink = replace(cover, values=np.zeros_like(cover.values))
-    for edge, widths in _find_lines(
-        head, labels, [one for one in hands if one.touches(head)], outline, behind
-    ):
+    touching = [one for one in hands if one.touches(head)]
+    for edge, widths in _find_lines(head, labels, touching, outline, behind):
         ink.add(grid.contour(edge, pen * widths))
     if (ink := ink.trim()).values.size:
-        skin = (
-            labels[Label.HAND].ravel() @ cel.read(labels.grid.view).reshape(-1, 3) / labels[Label.HAND].sum()
-        )
+        weights = labels[Label.HAND].ravel()
+        skin = weights @ cel.read(labels.grid.view).reshape(-1, 3) / weights.sum()
         cel.paint(ink, mix_line(skin))
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.geometry import Array, map_points, sample_at
+from scenivid.imaging.geometry import Array, map_points
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.head import Head
 
@@ -36,7 +36,6 @@ def update_neck(before: Neck | None, head: Head, motion: PlaneMotion | None, ste
     point = map_points(face.matrix, face.mesh[_CHIN] + _BELOW_CHIN)
     if before is None or motion is None:
         return Neck(point)
-    scale = np.divide(motion.flow.shape[:2], head.frame.size)[::-1]
-    earlier = point + sample_at(motion.flow, (point * scale)[None])[0] / scale
+    earlier = point + motion.sample(point[None], head.frame.size)[0]
     slide = before.slide + (before.point - earlier) @ face.matrix[:, 1] / face.unit**2
     return Neck(point, float(np.clip(_KEPT**step * slide, -_FARTHEST, _FARTHEST)))

@@ -23,6 +23,7 @@ from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
 from scenivid.notes import Note
 from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import Head
 
 _NO_MODELS = f"Faces are not redrawn, because {Note.NO_FACE_MODELS}: run `scenivid weights fetch faces`"
 
@@ -67,24 +68,23 @@ class Faces:
         frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
         styled = {}
         skins = {}
-        for number, (face, character) in faces.items():
-            styled[number] = frame.through(face.matrix).read(character.matte.grid.view)
+        for number, (head, character) in faces.items():
+            styled[number] = frame.through(head.face.matrix).read(character.matte.grid.view)
             skins[number] = measure_skin(styled[number], character.matte, cast.has_paints)
         with scene.turn.in_order("face paint"):
             before = {} if scene.cut else self._skins
             skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}
             if not scene.handover.flash:
                 self._skins = skins
-        for number, (face, character) in reversed(faces.items()):  # smaller faces are farther away
-            cel = frame.through(face.matrix)
-            head = cast.people.head(number, scene.displayed)
+        for number, (head, character) in reversed(faces.items()):  # smaller faces are farther away
+            cel = frame.through(head.face.matrix)
             level = cast.people.faces[number].visibility.skin.level
             with keep_hands(cel, head, cast.labels.maps[number], cast.labels.hands, level):
-                self._draw(cel, face, character, styled[number], skins[number])
+                self._draw(cel, head.face, character, styled[number], skins[number])
             if character.visibility.has_features:
                 scene.applied("faces")
 
-    def _update(self, scene: Scene, cast: Cast) -> dict[int, tuple[Face, Character]]:
+    def _update(self, scene: Scene, cast: Cast) -> dict[int, tuple[Head, Character]]:
         """The faces to draw by the number of their track, largest first. A hidden one keeps its character."""
         people = cast.people
         characters = (
@@ -111,7 +111,7 @@ class Faces:
                 role,
             )
             if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
-                faces[number] = seen.track.face, character
+                faces[number] = head, character
         self.characters = characters
         return faces
 

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.geometry import Array, View, invert, lerp, map_points, rotation, sample_at
+from scenivid.imaging.geometry import Array, View, lerp, rotation
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.face import Face
@@ -132,11 +132,10 @@ class HandTracker:
     def _advance(self, points: Array, motion: PlaneMotion | None) -> Array:
         if motion is None:
             return points
-        to_frame = View.over((0, 0, *self.source.size[::-1]), motion.flow.shape[:2]).matrix
-        before = places = map_points(invert(to_frame), points[:, :2])
+        places = points[:, :2]
         for _ in range(3):  # the flow leads backwards
-            places = before - sample_at(motion.flow, places)
-        return np.column_stack([map_points(to_frame, places), points[:, 2]])
+            places = points[:, :2] - motion.sample(places, self.source.size)
+        return np.column_stack([places, points[:, 2]])
 
 
 def _frame_hand(points: Array) -> View:
