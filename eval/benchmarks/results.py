@@ -211,7 +211,7 @@ def _timing_table(timing: Figures, title: str) -> str:
 
 def _cuts_table(edits: Figures, title: str) -> str:
     columns = dict.fromkeys(column for row in edits.values() for column in row)
-    rows = ([f"`{name}`", *(f"{row[column][0]:.0f}" for column in columns)] for name, row in edits.items())
+    rows = ([f"`{name}`", *(f"{round(row[one][0], 1):g}" for one in columns)] for name, row in edits.items())
     return _markdown([title, *columns], rows)
 
 

@@ -165,7 +165,8 @@ _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not i
         metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
         help="Choose how --faces anime draws the person at this point in every shot, or everyone;"
              " repeatable. The keys are"
-             " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name; "
+             " skin, hair, eyes and lips, each #RRGGBB, #RGB or a CSS colour name (hair also takes words"
+             " such as blonde, and lips takes none); "
              + "; ".join(f"{key}, one of {', '.join(names)}" for key, names in NAMED_VALUES.items()) + "."),
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
