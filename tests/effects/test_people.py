@@ -645,13 +645,14 @@ def test_a_neck_outlasts_a_matte_that_loses_its_edge_in_some_frames(studio):
 
 
 @pytest.mark.parametrize(("overhang", "is_hidden"), [(0.0, False), (1.0, True)])
-def test_a_long_moustache_hangs_in_front_of_the_mouth(studio, monkeypatch, overhang, is_hidden):
+def test_a_long_moustache_hides_the_upper_lip_but_not_the_teeth(studio, monkeypatch, overhang, is_hidden):
     measure = facial_hair._measure
     monkeypatch.setattr(facial_hair, "_measure", lambda *a, **k: replace(measure(*a, **k), overhang=overhang))
     actor = Actor(y=70, unit=55, wears="moustache", jaw=0.25, teeth=1)
     image = drawn(people(studio), studio, actor)
     x, y = np.int32(actor.face.points[13, :2])
-    assert (image[y + 2, x + 8].mean() < 0.35) == is_hidden
+    assert (image[y - 2, x + 8].mean() < 0.35) == is_hidden
+    assert image[y + 2, x + 8].mean() > 0.8
 
 
 def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):

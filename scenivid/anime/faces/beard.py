@@ -43,7 +43,7 @@ _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[.
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
 _UNDER_LIP = [[13, 82, 81, 191, 78], [13, 312, 311, 415, 308]]
-_OVERHANG = np.array([(0, 0.05), (0, 0.07), (0, 0.08), (0, 0.06), (0, 0.02)])  # of the longest, from there
+_OVERHANG = (0, 0.02)  # of the longest, from there; more would hide the gap between the lips
 _IN_FRONT = (0.0, 0.2)  # a ramp of `FacialHair.overhang`
 
 _STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
