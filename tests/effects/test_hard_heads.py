@@ -186,6 +186,17 @@ def test_a_mesh_that_is_squeezed_into_the_frame_invents_no_mouth(studio):
     assert visibility.skin.on and not (visibility.drawn.on or visibility.has_features)
 
 
+def test_a_drawn_face_that_has_lost_both_eyes_gets_them_back_at_once(rig, studio, monkeypatch):
+    monkeypatch.setattr("scenivid.perception.faces.tracking._COASTING_FRAMES", 0)
+    shown = []
+    for frame in range(6):
+        evidence = [float(frame != 3)] * 2
+        monkeypatch.setattr("scenivid.perception.faces.visibility._rate_mesh_eyes", lambda *_, e=evidence: e)
+        rig(replace(studio.scene(Actor(x=100 + frame % 2)), time_s=frame / 24))
+        shown.append(all(eye.on for eye in rig.people.faces[0].visibility.eyes))
+    assert shown == [True, True, True, False, True, True]
+
+
 def lengths_of_runs(values):
     """Without the first run and the last, which the shot cuts short."""
     return [len(list(run)) for _, run in groupby(values)][1:-1]

@@ -172,8 +172,9 @@ def check_visibility(
     drawn, form = _choose_treatment(before, as_face, as_profile, is_adrift, step)
     if not form.on and not max(evidence):  # a profile keeps its eye for as long as it is drawn
         evidence = [eye.on for eye in before.eyes]
+    is_eyeless = form.on and not any(eye.on for eye in before.eyes)  # such a face doesn't wait for them
     eyes = tuple(
-        eye.hold(one, step) if drawn.on else eye.follow(0, step)
+        (replace(eye, wait_s=0) if is_eyeless else eye).hold(one, step) if drawn.on else eye.follow(0, step)
         for eye, one in zip(before.eyes, evidence, strict=True)
     )
     nose, mouth = (_rate_uncovered(head, points) for points in (_NOSE, LIPS))
