@@ -124,6 +124,16 @@ def test_a_lost_hand_fades_and_a_new_one_fades_in(studio):
     assert (levels[0], levels[11], levels[-1]) == (1, 0, 1) and abs(np.diff(levels)).max() < 0.3
 
 
+def test_a_hand_that_the_model_and_the_flow_both_lose_leaves_no_shape_behind(studio):
+    rig = FaceRig(studio.parser, studio)
+    rig(studio.film(SKINS[0]))
+    assert rig.labels.hands
+    studio.score = 0.0
+    scene = studio.film(SKINS[0], None)
+    rig(replace(scene, motion=replace(scene.motion, confidence=0 * scene.motion.confidence)))
+    assert not rig.labels.hands
+
+
 def test_a_still_hand_does_not_follow_the_jitter_of_its_landmarks(studio):
     rig, random, tips = FaceRig(studio.parser, studio), np.random.default_rng(0), []
     for _ in range(12):

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.geometry import Array, View, lerp, rotation
+from scenivid.imaging.geometry import Array, View, lerp, rotation, sample_at
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.face import Face
@@ -39,6 +39,8 @@ _ON_SKIN = (0.15, 0.35)
 """The same for the share of its landmarks on skin other than a face's. The model also fits gloves."""
 _SAME_HAND = 0.45
 """The mean distance between the landmarks of two hands that are one, in palms."""
+_CARRIED = (0.15, 0.5)
+"""A ramp of the flow's confidence on a hand."""
 _CORRECTION = (-0.03, 0.1)
 """A ramp of a landmark's distance from the flow's prediction, in palms, to the weight of the measurement."""
 
@@ -71,6 +73,8 @@ class HandTracker:
             measured, evidence = self._locate(_frame_hand(predicted))
             evidence *= not _is_known(measured, hands)
             shown = hand.shown.follow(evidence, self.step)
+            # If the flow has lost it too, its shape would stay behind on the neck.
+            shown = replace(shown, level=shown.level * max(evidence, self._rate_flow(predicted, motion)))
             if shown.on:
                 errors = np.linalg.norm((measured.points - predicted)[:, :2], axis=1, keepdims=True)
                 predicted = lerp(predicted, measured.points, ramp(errors / hand.palm, *_CORRECTION))
@@ -128,6 +132,12 @@ class HandTracker:
             if np.linalg.norm(offsets, axis=1).min() < reach:
                 return face.unit
         return 0.0
+
+    def _rate_flow(self, points: Array, motion: PlaneMotion | None) -> float:
+        if motion is None:
+            return 1.0
+        pixels = points[:, :2] * np.divide(motion.confidence.shape, self.source.size)[::-1]
+        return ramp(float(sample_at(motion.confidence, pixels).mean()), *_CARRIED)
 
     def _advance(self, points: Array, motion: PlaneMotion | None) -> Array:
         if motion is None:
