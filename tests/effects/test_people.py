@@ -651,7 +651,7 @@ def test_a_long_moustache_hides_the_upper_lip_but_not_the_teeth(studio, monkeypa
     actor = Actor(y=70, unit=55, wears="moustache", jaw=0.25, teeth=1)
     image = drawn(people(studio), studio, actor)
     x, y = np.int32(actor.face.points[13, :2])
-    assert (image[y - 2, x + 8].mean() < 0.35) == is_hidden
+    assert (image[y - 4, x + 8, 0] < 0.35) == is_hidden
     assert image[y + 2, x + 8].mean() > 0.8
 
 
