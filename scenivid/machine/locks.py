@@ -29,8 +29,7 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
         OSError: the lock file can't be created.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
-    # A soft lock, which is just a file's existence, would outlive a crash on another machine.
-    lock = filelock.FileLock(path, blocking=wait, thread_local=False, fallback_to_soft=False)
+    lock = _lock(path, wait)
     acquired = _acquire(lock)
     removes = acquired and sys.platform != "win32"  # there, `release` removes the file
     try:
@@ -55,3 +54,10 @@ def _acquire(lock: filelock.BaseFileLock, retries: int = _RETRIES) -> bool:
         if exc.errno not in _NO_LOCKS:
             raise
     return True
+
+
+def _lock(path: Path, wait: bool) -> filelock.BaseFileLock:
+    if sys.platform == "win32":
+        return filelock.WindowsFileLock(path, blocking=wait, thread_local=False)
+    # A soft lock, which is just a file's existence, would outlive a crash on another machine.
+    return filelock.UnixFileLock(path, blocking=wait, thread_local=False, fallback_to_soft=False)
