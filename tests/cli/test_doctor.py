@@ -154,6 +154,7 @@ def test_a_folder_that_is_not_there_is_named(tmp_path: Path) -> None:
 def test_decord_is_tried_where_its_end_harms_nobody(
     does: str, said: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.delitem(sys.modules, "decord", raising=False)  # an earlier test may have imported it
     (tmp_path / "decord.py").write_text(does)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     found = _examine(monkeypatch, ["decord2"])
