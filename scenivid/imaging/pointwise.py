@@ -128,6 +128,14 @@ def clip(x: Field, low: float = 0.0, high: float = 1.0) -> Field:
     return _record("clip", x, low, high) if _is_traced(x) else x.clip(low, high)
 
 
+def clip_between(x: Field, start: Field, end: Field, margin: float) -> Field:
+    """Limit to the range that includes `start` and everything within `margin` of `end`.
+
+    A recursive state that is updated like this never leaves the range of its inputs by more than `margin`.
+    """
+    return minimum(maximum(x, minimum(start, end - margin)), maximum(start, end + margin))
+
+
 def sqrt(x: Field) -> Field:
     """The square root."""
     return _record("sqrt", x) if _is_traced(x) else cast(Field, array_module(x).sqrt(x))

@@ -19,6 +19,7 @@ from scenivid.imaging.fields import (
 )
 from scenivid.imaging.pointwise import (
     clip,
+    clip_between,
     falloff,
     lerp,
     maximum,
@@ -47,6 +48,9 @@ _CHANGED_HUE = 0.08
 """The same for a surface's hue. A hand before a wall of equal lightness would otherwise leave a trail."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""
+_MAX_OVERSHOOT = 0.08
+"""How far a history may be moved past the frame's own lightness. A fade and the change of a shadow are
+estimated from the neighbourhood, so their errors would otherwise add up."""
 _STAYS_NEW = 0.85
 """Share of the newness that is left after a frame. A surface is misjudged until most of it is in view."""
 _LEAST_NEWNESS = 0.01
@@ -170,7 +174,7 @@ def stabilize(
     now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: Continuity, hold: Hold = _NO_HOLD
 ) -> Surfaces:
     """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
-    history = replace(warped, lit=warped.lit + continuity.fade)
+    history = replace(warped, lit=_follow_fade(warped.lit, now.lit, continuity))
     other_hue = square(now.hue.blue - warped.hue.blue) + square(now.hue.red - warped.hue.red)
     same_hue = falloff(other_hue / _CHANGED_HUE**2)
     keep = continuity.keep
@@ -201,7 +205,12 @@ def _blend_shadow(now: Surfaces, history: Field, continuity: Continuity, hold: H
     contour = continuity.moving * cel * (change - hold.shading)
     extent = change - contour
     play = cel * keep * clip(extent, -_SHADOW_PLAY, _SHADOW_PLAY)
-    return history + (1 - _KEEP_CONTOUR * keep) * contour + (1 - keep - hold.weight) * (extent - play)
+    blended = history + (1 - _KEEP_CONTOUR * keep) * contour + (1 - keep - hold.weight) * (extent - play)
+    return clip_between(blended, history, now.shadow, _MAX_OVERSHOOT)
+
+
+def _follow_fade(history: Field, now: Field, continuity: Continuity) -> Field:
+    return clip_between(history + continuity.fade, history, now, _MAX_OVERSHOOT)
 
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:
@@ -227,7 +236,7 @@ def _review(
     unchanged = ramp(difference, *_UNCHANGED)
     keep = continuity.keep * (1 - ghosts * lerp(1, _GHOST_ON_CEL * (1 - unchanged), near_cel))
     hold = keep * most_hold * minimum(minimum(unchanged, cels[0]), cels[1])
-    return keep, hold, lerp(lightness, mean + continuity.fade, keep + hold)
+    return keep, hold, lerp(lightness, _follow_fade(mean, lightness, continuity), keep + hold)
 
 
 @pointwise

@@ -11,6 +11,9 @@ recursive mean (`motion.changes`) or lacks detail that this mean still has (`mot
 Subpixel motion blurs the history by resampling it, so moving pixels have a
 shorter history. Blending along the flow follows Karis 2014 (temporal anti-aliasing), and using the source to
 make a black-box stylization consistent follows Lai et al. 2018.
+
+The change of lighting may move m' towards y, but hardly past it or away from it, so m stays within the range
+of the stylized frames even if the gain is wrong in every frame.
 """
 
 from __future__ import annotations
@@ -34,6 +37,7 @@ from scenivid.imaging.fields import (
 from scenivid.imaging.filters import blend_channels
 from scenivid.imaging.pointwise import (
     clip,
+    clip_between,
     exp,
     lerp,
     local_mean,
@@ -66,6 +70,9 @@ MAX_LIGHT_CHANGE = 0.25
 """Largest relative change of lighting that a gain follows; beyond it, the history is wrong."""
 DARK_OFFSET = 0.02
 """Added to both colours of a ratio, in [0, 1], so that dark pixels don't blow it up."""
+MAX_OVERSHOOT = 0.02
+"""How far a change of lighting may move the history past the stylized frame, in [0, 1]. Without this margin,
+the frame's own flicker would hold back a fade."""
 LIGHT_TOLERANCE = 0.05
 """Difference between the frame's and the history's lighting, in [0, 1], at which trust falls to 1/e."""
 MISALIGNMENT = 0.1
@@ -168,7 +175,7 @@ def advance(
         source=source,
         source_mean=(_blend(source[0], source_luma, keep), _blend(source[1], source_chroma, keep)),
         mean=(luma, chroma, *lines),
-        reference=lerp(light_now, reference * gain, keep_blocks),
+        reference=lerp(light_now, (reference + DARK_OFFSET) * gain - DARK_OFFSET, keep_blocks),
         light=lerp(light_now, light, keep_blocks),
         age=age,
         contrast=contrast,
@@ -187,9 +194,13 @@ def blend_rates(consistency: float) -> tuple[float, float]:
 
 
 def _block_colours(luma: Field, chroma: Field) -> Field:
-    """RGB of each block, given the luma at half size. A blur makes repeated warping change it less."""
+    """RGB of each block, given the luma at half size. A blur makes repeated warping change it less.
+
+    Saturated footage has colours outside the RGB gamut, and a ratio of negative channels is no gain.
+    """
     blocks = downsample(luma, BLOCK // 2)
-    return box_filter(transform_channels(join(blocks, resample(chroma, blocks.shape[-2:])), YCBCR_TO_RGB), 3)
+    rgb = transform_channels(join(blocks, resample(chroma, blocks.shape[-2:])), YCBCR_TO_RGB)
+    return box_filter(clip(rgb), 3)
 
 
 def _light_agreement(light: Field, before: Field) -> Field:
@@ -247,8 +258,11 @@ def _relighting(luma: Field, chroma: Field, gain: Field) -> tuple[Field, tuple[F
 
 @pointwise
 def _blend_relit(now: Image, past: Image, keep: Field, factor: Field, offsets: Image) -> Field:
-    channels = zip(now, past, offsets, strict=True)
-    return stack(*(lerp(one, other * factor + offset, keep) for one, other, offset in channels))
+    relit = (
+        clip_between(old * factor + offset, old, new, MAX_OVERSHOOT)
+        for new, old, offset in zip(now, past, offsets, strict=True)
+    )
+    return stack(*(lerp(new, old, keep) for new, old in zip(now, relit, strict=True)))
 
 
 def _blend(now: Field, past: Field, keep: Field) -> Field:
