@@ -18,7 +18,7 @@ from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import describe_value, is_number
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.formats import AUDIO_MODES
-from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, TONE_MAPS
+from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ORDERS, TONE_MAPS
 from scenivid.video.size import OutputSize
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
@@ -276,6 +276,9 @@ class SettingsFields:
     face_recognition: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES,
         help="Match people across shots by their faces, which are compared on this computer only; off matches"
              " them by their colours alone.")
+    order: str = option("auto", "Input", choices=ORDERS, used_in=LIVE,
+        help="Order of an image sequence: by name, by the time or the counter in the names, or by a counter"
+             " that wraps from 9999 to 0001. If these disagree, auto compares the images.")
 # fmt: on
 
 

@@ -20,7 +20,7 @@ from scenivid.video.container import open_container, video_stream
 from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
 from scenivid.video.headers.animation import read_header
-from scenivid.video.image_order import is_time_lapse, read_names
+from scenivid.video.image_order import find_wrap, is_time_lapse, read_names
 from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
@@ -243,7 +243,10 @@ def is_numbered_sequence(names: Sequence[str]) -> bool:
     matches = [match for stem in stems if (match := _NUMBERED.fullmatch(stem))]
     if len(matches) < len(stems) or len({(match[1], match[3]) for match in matches}) > 1:
         return False
-    numbers = sorted(int(match[2]) for match in matches)
+    counters = sorted((match[2] for match in matches), key=int)
+    start = find_wrap(counters)
+    period = 10 ** len(counters[-1])
+    numbers = sorted(int(counter) + period * (index < start) for index, counter in enumerate(counters))
     steps = {after - before for before, after in pairwise(numbers)}
     is_clock = len({image.seconds for image in read_names(names) if image.date and image.date.has_clock}) > 1
     is_even = len(steps) == 1 and not is_clock

@@ -72,6 +72,9 @@ class Fingerprint:
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
         values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
         values["mask"] = effects.mask and stat_digest(effects.mask)
+        inputs = filter(None, (source, settings.prestylized, effects.mask))
+        if not any(path.is_dir() or is_pattern(path) for path in inputs):
+            values["order"] = "auto"  # it has no effect, as for the videos of a batch
         if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
             values["onnx_output_range"] = settings.onnx.output_range
         stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}

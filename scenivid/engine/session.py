@@ -24,12 +24,11 @@ from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
-from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.schedule import needs_planes
+from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
-from scenivid.engine.segments.upgrade import CONVERTED_TO, began_in_rgb
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
@@ -76,7 +75,7 @@ class Session:
         `run.stylize` describes the arguments and the errors.
         """
         self.reported_settings = journal.pin(requested)
-        self._settings = settings = RunSettings.of(self.reported_settings)
+        self._settings = settings = journal.keep_order(RunSettings.of(self.reported_settings))
         self._journal, self._source = journal, source
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
@@ -86,9 +85,8 @@ class Session:
             self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
         self._device = _choose_device(settings.device, settings.shared_choices)
-        # A run that began up to 1.6 treats a single video as two. Only such a run has an engine.
-        began_as_two = "engine" in journal.resolved
-        self._own_flicker = has_own_flicker(settings, source) and not began_as_two
+        as_two = upgrade.began_as_two_videos(journal.resolved)
+        self._own_flicker = has_own_flicker(settings, source) and not as_two
         self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
         with frame_memory(), ExitStack() as stack:
             self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
@@ -98,8 +96,7 @@ class Session:
             layer_alone, self._notes = _keyframe_alpha(settings, output)
             opening = open_prestylized(settings, self._reader, output, self._notes)
             prestylized = None if self._own_flicker else stack.enter_context(opening)
-            # A run that began at the source's size, as all did up to 1.6, continues at it.
-            if prestylized and (not journal.resolved or "output_size" in journal.resolved):
+            if prestylized and not upgrade.began_at_source_size(journal.resolved):
                 settings = prestylized.keep_size(settings)
             self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
             self._reader.size = self._format.resized
@@ -225,7 +222,7 @@ class Session:
     ) -> Request:
         format = self._format
         earlier = self._journal.resolved
-        needs_rgb = format.needs_rgb or (format.is_converted and began_in_rgb(earlier))
+        needs_rgb = format.needs_rgb or (format.is_converted and upgrade.began_in_rgb(earlier))
         return Request(
             still_settings(self._settings) if format.is_still else self._settings,
             (format.info.height, format.info.width),
@@ -244,7 +241,7 @@ class Session:
             outcomes=self._outcomes,
             first_models=earlier.get("models"),
             still=format.is_still,
-            colour_memory=not earlier or COLOUR_MEMORY in earlier,
+            colour_memory=not upgrade.began_without_colour_memory(earlier),
             own_flicker=self._own_flicker,
             work_folder=None if is_standard_output(output) else self._journal.folder,
             job_folder=self._journal.job_folder or (self._journal.folder if self._settings.resume else None),
@@ -254,9 +251,11 @@ class Session:
         info = self._format.info
         resolved = {**self._chain.resolved, "decoder": self._reader.decoder, "encoder": self.writer.encoder}
         if self._format.is_converted and self._chain.stored:
-            resolved[CONVERTED_TO] = "yuv420p"
+            resolved[upgrade.CONVERTED_TO] = "yuv420p"
         if info.color.tone_map != "standard":
             resolved["tone_map"] = info.color.tone_map
+        if order := self._journal.resolved.get("order", self._reader.info.order):
+            resolved["order"] = order
         if self._format.resized:
             resolved["output_size"] = f"{info.width}x{info.height}"
         return resolved

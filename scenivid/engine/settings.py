@@ -200,7 +200,13 @@ class StylizeSettings(SettingsFields):
     def reading(self) -> ReadSettings:
         """The settings for reading the source."""
         return ReadSettings(
-            self.max_pixels, self.deinterlace, self.on_error, self.strict, self.fps, tone_map=self.tone_map
+            self.max_pixels,
+            self.deinterlace,
+            self.on_error,
+            self.strict,
+            self.fps,
+            tone_map=self.tone_map,
+            order=self.order,
         )
 
 

@@ -29,7 +29,6 @@ from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
 from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.interface import UpscalingStylizer
-from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
@@ -175,7 +174,7 @@ def composite_stage(
     mask = None
     if effects.mask is not None:
         source, preview = request.origin or request.reader, request.origin is not None
-        mask = UserMask(effects.mask, request.size, source, settings.reading.rate_hz or RATE_HZ)
+        mask = UserMask(effects.mask, request.size, source, settings.reading)
         if not preview:
             mask.check(settings.start)
         request.notes.extend(mask.notes)

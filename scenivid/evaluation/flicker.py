@@ -82,6 +82,8 @@ class FlickerSettings:
     """Measure only the verdict's figures, E_warp, popping, lag and sharpness, on a sample of the frames."""
     tone_map: str = "auto"
     """The curve from HDR to SDR, as given to stylize."""
+    order: str = "auto"
+    """The order of an image sequence, as given to stylize."""
 
     def __post_init__(self) -> None:
         convert_times(self)
@@ -145,9 +147,7 @@ def measure_flicker(
     device = "cpu" if is_cpu(settings.device) else resolve_device(settings.device)
     given = {"source": source, "per_frame": per_frame, "output": styled}
     paths = {name: Path(path) for name, path in given.items() if path is not None}
-    window = Window(
-        settings.start, settings.duration, settings.max_frames, settings.long_side, settings.tone_map
-    )
+    window = Window(**{item.name: getattr(settings, item.name) for item in fields(Window)})
     with open_lockstep(list(paths.values()), window) as reader:
         height, width = reader.size
         if min(height, width) < _MIN_SIDE:

@@ -25,6 +25,7 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap, Clip
 from scenivid.video.open import open_video
+from scenivid.video.reading.images.stills import order_notes
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -50,7 +51,12 @@ class Window:
     long_side: int | None = None
     """Frames whose longer side exceeds this many pixels are downscaled to it."""
     tone_map: str = "auto"
-    """See `ReadSettings`."""
+    order: str = "auto"
+    """For both, see `ReadSettings`."""
+
+    @property
+    def reading(self) -> ReadSettings:
+        return ReadSettings(tone_map=self.tone_map, order=self.order)
 
 
 @dataclass(frozen=True, eq=False)
@@ -101,7 +107,7 @@ def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepRe
         DataError: their frames differ in shape, or a stylized version ends much too early.
     """
     with ExitStack() as stack:
-        reading = ReadSettings(tone_map=window.tone_map)
+        reading = window.reading
         readers = [stack.enter_context(open_video(videos[0], "auto", window.start, window.duration, reading))]
         first = readers[0].info
         readers += [
@@ -115,8 +121,8 @@ class LockstepReader:
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
         self._readers, self._max_frames = readers, window.max_frames
-        self.notes: list[str] = []
-        """Messages for the user about stretched and unmatched frames."""
+        self.notes = order_notes(*(reader.info for reader in readers))
+        """Messages for the user about the order of images, and about stretched and unmatched frames."""
         for reader in readers[1:]:
             try:
                 self.notes += check_aspect_ratio(reader.info.path, reader.info, readers[0].info)
@@ -187,8 +193,7 @@ class LockstepReader:
         first, _ = source_times.frame_range(window.start, window.duration)
         # At a constant rate, frames that were added or lost are a fault of the result, which `sync` reports.
         is_variable = np.ptp(np.diff(source_times.seconds, append=source_times.duration_s)) > _JITTER_S
-        reading = ReadSettings(tone_map=window.tone_map)
-        judge = PairingJudge(source.info, result.info, reading) if is_variable else None
+        judge = PairingJudge(source.info, result.info, window.reading) if is_variable else None
         try:
             match = match_frames(source_times, first, first + source.frames, times, judge)
         except InputError as error:

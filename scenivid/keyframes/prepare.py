@@ -74,12 +74,12 @@ class _Request:
     """The inference sizes of the two methods. Optical flow is slower, so only `--quality best` raises it."""
     face_models: str | None
     """The result of `identify_face_models`."""
-    tone_map: tuple[str, ...]
-    """The curve from HDR to SDR, as part of cache keys; empty for the standard one, as in stored keys."""
+    decoding: tuple[str, ...]
+    """The result of `_identify_decoding`."""
 
     def locate_part(self, key: Iterable[object]) -> Path:
         """Return the cache file of a part of the index."""
-        return cache_path(self.source, replace(self.settings, paint=self.flow_side), [*key, *self.tone_map])
+        return cache_path(self.source, replace(self.settings, paint=self.flow_side), [*key, *self.decoding])
 
 
 def keyframe_settings(
@@ -120,14 +120,13 @@ def keyframe_settings(
     source, images = Path(source), list_painted(painted)
     cel_side = _choose_side([image.path for image in images], settings)
     flow_side = cel_side if settings.quality == "best" else settings.inference_size
-    curve = "standard" if is_pipe(source) else probe(source, settings.reading).color.tone_map
-    tone_map = () if curve == "standard" else (curve,)
+    decoding = _identify_decoding(source, settings)
     request = _Request(
-        source, images, settings, propagation, cel_side, flow_side, identify_face_models(), tone_map
+        source, images, settings, propagation, cel_side, flow_side, identify_face_models(), decoding
     )
     # All indices of the same images share a stem, by which a stopped run finds the one that it began with.
     stem = cache_path(source, settings, (part for image in images for part in image.identify()))
-    variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models, *tone_map))
+    variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models, *decoding))
     index = stem.with_suffix(f".method-{hashlib.sha256(variant.encode()).hexdigest()[:8]}.npz")
     if manifest := load_manifest(index):
         _log_notes(manifest.warnings, logging.WARNING)
@@ -154,6 +153,14 @@ def _release_models() -> None:
     release_parser()
     release_networks()
     release_memory()
+
+
+def _identify_decoding(source: Path, settings: StylizeSettings) -> tuple[str, ...]:
+    """The tone curve and the order of images, for cache keys. Stored keys omit the usual ones."""
+    if is_pipe(source):
+        return ()
+    info = probe(source, settings.reading)
+    return tuple(choice for choice in (info.color.tone_map, info.order) if choice not in ("standard", ""))
 
 
 def _choose_side(paths: Sequence[Path], settings: StylizeSettings) -> _Side:

@@ -22,6 +22,7 @@ from scenivid.video.frame_pairs import open_pair, synchronize
 from scenivid.video.labels import TEXTS, add_label
 from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.writing.location import put_location_first
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
@@ -79,6 +80,7 @@ def compare(
     full_width: bool = False,
     audio: str = "auto",
     tone_map: str = "auto",
+    order: str = "auto",
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -107,6 +109,7 @@ def compare(
         full_width: make a cropped `shape` 1080 pixels wide, even from a smaller source.
         audio: 'auto' or 'copy', as in `WriterSettings`.
         tone_map: the curve from HDR to SDR, as in `ReadSettings`.
+        order: of image sequences, likewise.
 
     Returns:
         Notes for the user about the alignment, and about anything that could not be preserved.
@@ -124,7 +127,8 @@ def compare(
     suffix = output.suffix.lower()
     is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
     animate = bool(wipe or shape or duration) and not is_image
-    with open_pair(first, second, start, duration, fps, animate, tone_map) as inputs:
+    reading = ReadSettings(tone_map=tone_map, order=order)
+    with open_pair(first, second, start, duration, fps, animate, reading) as inputs:
         info = inputs.info
         length_s = float(info.duration or _WIPE_PERIOD_S)
         aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]

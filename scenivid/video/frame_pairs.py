@@ -31,6 +31,7 @@ from scenivid.video.content_match import (
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.patterns import is_pattern
+from scenivid.video.reading.images.stills import order_notes
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
@@ -90,7 +91,7 @@ def open_pair(
     duration: Fraction | None,
     fps: Fraction | None,
     animate: bool,
-    tone_map: str = "auto",
+    reading: ReadSettings,
 ) -> Iterator[VideoPair]:
     """Open and align the inputs of `compare`. With `animate`, two still images become a clip."""
     paths, notes = (first, second), []
@@ -102,14 +103,17 @@ def open_pair(
         opened: dict[int, VideoReader] = {}
 
         def read(index: int, start: Fraction | None = None, duration: Fraction | None = None) -> VideoReader:
-            how = ReadSettings(rate_hz=rate if sequences[index] else None, tone_map=tone_map)
+            how = replace(reading, rate_hz=rate if sequences[index] else None)
             how = how.for_result_of(opened[0].info) if 0 in opened else how
             return stack.enter_context(open_video(paths[index], start=start, duration=duration, how=how))
 
-        for index in (1, 0) if sequences[0] else (0, 1):  # a sequence takes the rate of a video
+        for index in (
+            (1, 0) if sequences[0] and not sequences[1] else (0, 1)
+        ):  # a sequence takes the rate of a video
             opened[index] = read(0, start, duration) if index == 0 and is_pipe(first) else read(index)
             rate = rate or min(opened[index].info.rate_hz, Fraction(1000))
         a, b = opened[0], opened[1]
+        notes += order_notes(a.info, b.info)
         still_a, still_b = a.info.frames == 1, b.info.frames == 1
         if any(map(is_pipe, paths)):
             notes.append(

@@ -1,14 +1,14 @@
-"""The order of images, as their file names give it.
+"""The orders in which the file names of images can be read.
 
-A running number decides the order. A time decides only where there is none, and without either, the names are
-in natural order. If two readings disagree, a note says which one was used.
+Names alone can't say which reading is right, so `reading.images.likeness` compares the images where readings
+disagree. If those don't decide either, a running number does, or else a time, or else the whole name.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import pairwise
@@ -21,6 +21,16 @@ from scenivid.video.dated_names import MAX_NUMBER_STEP, TIME, DatedName, read_da
 
 T = TypeVar("T")
 
+DEFAULT_READING = "default"
+"""Stands for the reading that the names alone suggest."""
+_DESCRIPTIONS = {
+    "name": "their names",
+    "time": "the times in their names",
+    "counter": "their running number",
+    "wrapped": "their running number, which wraps around",
+}
+_MIN_WRAP_RATIO = 20
+"""A counter may wrap if its largest gap is this many times its step past 9999. Lost frames leave less."""
 _MOST = 0.75
 """The share of the names that must follow a scheme. The others were repeated, or follow a lost image."""
 _DIGITS = re.compile(r"([0-9]+)")
@@ -66,39 +76,72 @@ class ImageName:
 
 
 @dataclass(frozen=True)
-class ImageOrder:
-    """File names in their order."""
+class Readings:
+    """The orders that some file names allow."""
 
-    names: list[str]
-    note: str = ""
-    """Which reading of the names was used, if there is another."""
+    orders: Mapping[str, list[str]]
+    """The names for each value of `--order` that applies to them. The first is the default."""
+    is_ambiguous: bool
+    """Whether they may mean yet another order, such as that of a 12-hour clock or of two cameras."""
+
+    @property
+    def default(self) -> str:
+        return next(iter(self.orders))
+
+    @property
+    def is_disputed(self) -> bool:
+        return self.is_ambiguous or bool(self.list_alternatives(self.default))
+
+    def list_alternatives(self, reading: str) -> list[str]:
+        """The readings that give another order."""
+        return [other for other, names in self.orders.items() if names != self.orders[reading]]
+
+    def describe(self, reading: str) -> str:
+        """The note that this reading is used."""
+        names = self.orders[reading]
+        note = f"the images are ordered by {_DESCRIPTIONS[reading]}: from {names[0]} to {names[-1]}"
+        flags = " or ".join(f"--order {other}" for other in self.list_alternatives(reading))
+        return f"{note}; if that is wrong, use {flags}" if flags else note
 
 
-def order_images(names: Sequence[str]) -> ImageOrder:
-    """Apply the rule of this module. The most common form of name decides which part of it applies."""
+def list_readings(names: Sequence[str]) -> Readings:
+    """Sort the names in each way that applies to their most common form."""
     images = sorted(read_names(names), key=lambda image: (natural_key(image.name), image.name))
-    by_name = [image.name for image in images]
-    by_time = [image.name for image in sorted(images, key=_time_key)]
     usual = max(group_by(images, lambda image: image.text), key=len)
     has_times = _has_times(images)
+    running = find_running_number(usual)
+    orders = {}
+    if any(image.date for image in images):
+        orders["time"] = sorted(images, key=_time_key)
+    orders["name"] = images
+    if (index := _find_counter(usual) if running is None else running) is not None:
+        if running is None:
+            counted = sorted(images, key=lambda image: image.numbers[index : index + 1])
+        else:
+            counted = sorted(images, key=_number_key) if has_times else images
+        orders["counter"] = counted
+        counters = ["".join(_DIGITS.findall(image.rest)[index : index + 1]) or "0" for image in counted]
+        if start := find_wrap(counters):
+            orders["wrapped"] = counted[start:] + counted[:start]
     varying = [column for column in _columns(usual) if len({*column}) > 1]
-    if find_running_number(usual) is not None:
-        ordered = [image.name for image in sorted(images, key=_number_key)] if has_times else by_name
-        used = "their running number" + (", and not by the times in their names" if has_times else "")
-        is_disputed = not ordered == by_time == by_name if has_times else len(varying) > 1
-    elif not has_times and len(usual) == len(images) and _counts_last(varying):
-        ordered = [name for _, name in sorted(zip(varying[-1], by_name, strict=True))]
-        used, is_disputed = "their running number, and not by the number before it", True
-    else:
-        ordered = by_time
-        # Of several parts of a name that vary, any could be the one that counts.
-        has_parts = has_times + len(varying) > 1 or any(image.mark is not None for image in images)
-        used = "the times in their names" if any(image.date for image in images) else "their names"
-        used += ", with their numbers from left to right" if has_parts else ""
-        is_ambiguous = any(image.date and image.date.is_ambiguous for image in images)
-        is_disputed = ordered != by_name or has_parts or is_ambiguous
-    note = f"the images are ordered by {used}: from {ordered[0]} to {ordered[-1]}"
-    return ImageOrder(ordered, note if is_disputed else "")
+    if running is not None or (not has_times and len(usual) == len(images) and _counts_last(varying)):
+        orders = {"counter": orders["counter"]} | orders
+    has_doubtful_time = running is None and any(image.date and image.date.is_ambiguous for image in images)
+    named = {reading: [image.name for image in order] for reading, order in orders.items()}
+    return Readings(named, has_doubtful_time or len(varying) > 1)
+
+
+def sort_names(names: Sequence[str]) -> list[str]:
+    """Sort file names by their default reading."""
+    readings = list_readings(names)
+    return readings.orders[readings.default]
+
+
+def find_wrap(counters: Sequence[str]) -> int:
+    """The index at which rising numbers begin if they pass from 9999, or the like, to 0; otherwise 0."""
+    gaps = [int(after) - int(before) for before, after in pairwise(counters)]
+    wrapping_step = int(counters[0]) + 10 ** len(counters[-1]) - int(counters[-1])
+    return gaps.index(max(gaps)) + 1 if gaps and max(gaps) >= _MIN_WRAP_RATIO * wrapping_step else 0
 
 
 def read_names(names: Sequence[str]) -> list[ImageName]:
@@ -138,7 +181,7 @@ def frame_numbers(names: Sequence[str]) -> list[int]:
 
 def is_time_lapse(names: Sequence[str]) -> bool:
     """Whether all names are dated at regular intervals, unlike the photos of a trip."""
-    images = read_names(order_images(names).names)
+    images = read_names(sort_names(names))
     moments = {(image.seconds, image.mark) for image in images if image.date}
     if not 2 < len(moments) == len(names):
         return False
@@ -175,6 +218,13 @@ def _number_key(image: ImageName) -> tuple[object, ...]:
 def _columns(images: Sequence[ImageName]) -> list[tuple[int, ...]]:
     """The values of each number, in images with the same `text`."""
     return list(zip(*(image.numbers for image in images), strict=True))
+
+
+def _find_counter(images: Sequence[ImageName]) -> int | None:
+    """The index of the last number that varies, in images with the same `text`, unless it repeats."""
+    counts = {index: len({*column}) for index, column in enumerate(_columns(images))}
+    last = max((index for index, count in counts.items() if count > 1), default=None)
+    return last if last is not None and counts[last] == len(images) else None
 
 
 def _counts_last(columns: Sequence[tuple[int, ...]]) -> bool:

@@ -92,6 +92,8 @@ class VideoInfo:
     """Whether images stay in the colour space of their ICC profile, which the output must then embed."""
     side_data: SideData = SideData()
     """HDR10, 360° and 3D metadata."""
+    order: str = ""
+    """The value of `--order` that gives `names`; empty unless their order is in doubt."""
 
     @property
     def shape(self) -> tuple[int, int, Fraction]:

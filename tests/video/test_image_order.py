@@ -1,4 +1,4 @@
-"""A running number decides the order of images. A time decides only where there is none."""
+"""Unless the images decide their order, a running number does, and a time only where there is none."""
 
 import random
 import re
@@ -12,7 +12,7 @@ from PIL import Image
 import scenivid
 from scenivid.batch.sources import find_sources
 from scenivid.errors import InputError
-from scenivid.video.image_order import order_images
+from scenivid.video.image_order import list_readings, natural_key, sort_names
 from scenivid.video.patterns import match_pattern
 from scenivid.video.reading.images.stills import missing_numbers
 from scenivid.video.sequences import select_sequence, sequence_positions
@@ -28,8 +28,10 @@ def named(form, values):
 
 def read(names):
     """The names that make up the video, and the note on their order."""
-    order = order_images(sorted(names, key=lambda name: name[::-1]))
-    return select_sequence(Path("in"), order.names), order.note
+    shuffled = sorted(names, key=lambda name: name[::-1])
+    readings = list_readings(shuffled)
+    note = readings.describe(readings.default) if readings.is_disputed else ""
+    return select_sequence(Path("in"), sort_names(shuffled)), note
 
 
 def write_folder(path, names):
@@ -125,7 +127,7 @@ def test_cameras_and_runs_are_refused_with_a_pattern_for_each(form, variants, fi
 def test_a_short_second_part_is_joined_with_a_note(form):
     names = [form.format(part, number) for part, length in ((1, 40), (2, 8)) for number in range(length)]
     ordered, note = read(names)
-    assert ordered == names and "with their numbers from left to right" in note
+    assert ordered == names and note.endswith(f"from {names[0]} to {names[-1]}")
 
 
 def test_two_cameras_whose_numbers_dont_overlap_are_joined_with_a_note():
@@ -162,7 +164,8 @@ SAME_SECOND = {
 @pytest.mark.parametrize("names", SAME_SECOND.values(), ids=SAME_SECOND)
 def test_photographs_of_one_second_form_one_video(tmp_path, names):
     ordered, note = read(names)
-    assert ordered == names and BY_TIME in note
+    assert ordered == names
+    assert BY_TIME in note if names != sorted(names, key=natural_key) else not note
     assert not missing_numbers(names)
     assert batch_kinds(tmp_path, names) == ["sequence"]
 
@@ -179,7 +182,7 @@ def test_photographs_of_one_second_form_one_video(tmp_path, names):
 )
 def test_without_a_running_number_the_time_decides_with_a_note(names):
     ordered, note = read(names)
-    assert ordered == names and BY_TIME in note and note.endswith(f"from {names[0]} to {names[-1]}")
+    assert ordered == names and f"{BY_TIME}: from {names[0]} to {names[-1]}" in note
 
 
 @pytest.mark.parametrize(

@@ -40,7 +40,7 @@ _RULES: Rules = {
     headings={
         "Layout": "stacked wipe alone labels language",
         "Shape": "shape crop size vertical",
-        "Time": "start duration fps",
+        "Time": "start duration fps order",
         "Output": "overwrite strip-location audio tone-map",
         **LOGGING_HEADINGS,
     },
@@ -91,7 +91,7 @@ _RULES: Rules = {
     "--fps", type=FrameRate(), help="Frame rate of an image sequence. [default: that of the other input]"
 )
 @setting_option("overwrite")
-@shared_options("strip-location audio tone-map")
+@shared_options("strip-location audio tone-map order")
 def command(
     first: Path, second: Path, output: Path, shape: str | None, crop: str | None, size: str, **options: Any
 ) -> None:

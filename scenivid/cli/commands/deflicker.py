@@ -47,7 +47,7 @@ _HEADINGS = {"Result": "output", "Stylized input": "finish painted-fps unchecked
 @click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
 @shared_options(
     "consistency flow flow-weights device hdr tone-map lut size codec crf preset pixel-format encoder decoder"
-    " deinterlace fps max-pixels on-error strict overwrite strip-location audio resume serial json"
+    " deinterlace fps order max-pixels on-error strict overwrite strip-location audio resume serial json"
 )
 @worker_options
 @progress_options

@@ -38,7 +38,7 @@ _PATH = click.Path(path_type=Path)
 _SMALLER_SIDE = 960
 """The --long-side to suggest when memory runs out. RAFT's memory grows with its fourth power."""
 _HEADINGS = {
-    "Videos": "source styled per-frame start duration tone-map",
+    "Videos": "source styled per-frame start duration tone-map order",
     "Measurement": "quick long-side flow flow-weights device",
     "Output": "report",
     **LOGGING_HEADINGS,
@@ -66,7 +66,7 @@ _HEADINGS = {
 @setting_option("flow_weights")
 @click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
-@shared_options("tone-map")
+@shared_options("tone-map order")
 @click.option(
     "--quick",
     is_flag=True,

@@ -30,7 +30,7 @@ EXAMPLES = (
     "scenivid frame examples/clip.mp4 sheet.png --sheet",
 )
 _HEADINGS = {
-    "Frames": "at suggest sheet start duration",
+    "Frames": "at suggest sheet start duration order",
     "Output": "inference-size lut tone-map overwrite",
     **LOGGING_HEADINGS,
 }
@@ -64,7 +64,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
     help="Shorter side of the exported frame in pixels; auto is at most 540.",
 )
 @click.option("--lut", type=NonEmptyPath(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
-@shared_options("tone-map")
+@shared_options("tone-map order")
 @setting_option("overwrite")
 @json_option
 @progress_options

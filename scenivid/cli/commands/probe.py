@@ -40,7 +40,7 @@ def command(file: Path, max_pixels: int, as_json: bool) -> None:
         terminal.table(("property", "value"), _rows(info))
 
 
-_INTERNAL_FIELDS = {"names", "profiles"}
+_INTERNAL_FIELDS = {"names", "order", "profiles"}
 """Fields of `VideoInfo` that are not printed."""
 
 

@@ -20,6 +20,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.info import VideoInfo
 from scenivid.video.random_access import IndexedReader
 from scenivid.video.reading.images.profiles import quiet_open
+from scenivid.video.reading.images.stills import RATE_HZ
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -52,14 +53,14 @@ class UserMask:
         path: Path,
         size: tuple[int, int],
         source: VideoReader | None,
-        rate_hz: Fraction,
+        reading: ReadSettings,
     ) -> None:
         """Check that the mask fits the source.
 
         Args:
             size: height and width of the frames.
             source: its reader, which may be closed; None for frames that come from no file.
-            rate_hz: the frame rate of such frames.
+            reading: that of the source, for the frame rate of such frames and for the order of images.
 
         Raises:
             InputError: the mask can't be read, or its shape doesn't fit.
@@ -67,11 +68,13 @@ class UserMask:
         if is_pipe(path):
             raise InputError("--mask can't be a pipe; save the mask to a file")
         self._path, self._source = path, source
-        self._rate_hz = rate_hz if source is None else source.info.rate_hz
+        self._rate_hz = (reading.rate_hz or RATE_HZ) if source is None else source.info.rate_hz
+        ordering = ReadSettings(order=reading.order, known_orders=reading.known_orders)
+        self._reading = ordering if source is None else ordering.for_result_of(source.info)
         self._start_s = Fraction(0) if source is None else source.info.start
         self._video: IndexedReader | None = None
         self._last: tuple[int, Plane] | None = None
-        with closing(IndexedReader(path, ReadSettings())) as video:
+        with closing(IndexedReader(path, self._reading)) as video:
             self._mask = mask = video.reader
             _check_shape(mask.info, source.info.shape if source else (size[1], size[0], Fraction(1)))
             samples = np.unique(np.linspace(0, (mask.frames or 1) - 1, _SAMPLES).astype(int))
@@ -115,7 +118,7 @@ class UserMask:
         if self._last is None or self._last[0] != number:
             if self._video is None or number < self._video.number:
                 self.close()
-                self._video = IndexedReader(self._path, ReadSettings())
+                self._video = IndexedReader(self._path, self._reading)
             frame = _frame(self._video, number)
             if self._video.number != number:
                 raise self._too_short(self._video.number + 1, number)

@@ -23,6 +23,7 @@ from typing import Any
 from scenivid.effects.outcomes import Stored
 from scenivid.engine.fingerprint import Fingerprint, describe_change
 from scenivid.engine.model_files import describe_model_changes
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -110,6 +111,11 @@ class Journal:
         if settings.inference_size == "auto" and settings.layers == "on" and settings.effects.sky:
             pinned["inference_size"] = upgrade.kept_inference_size(self.resolved)
         return replace(settings, **pinned)
+
+    def keep_order(self, settings: RunSettings) -> RunSettings:
+        """Return settings that read image sequences in the order in which the output was started."""
+        reading = replace(settings.reading, known_orders=upgrade.kept_orders(self.resolved))
+        return replace(settings, reading=reading)
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:
         """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""

@@ -21,6 +21,7 @@ import numpy as np
 from scenivid.engine.default_style import with_default
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.inference_sizes import VIDEO_SIDE
+from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
@@ -32,6 +33,7 @@ from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
 from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
+from scenivid.video.image_order import DEFAULT_READING
 from scenivid.video.open import probe
 
 CONVERTED_TO = "converted_to"
@@ -54,6 +56,14 @@ _DEFAULTS_FILTERED_SINCE = 7
 """The `DRAWING_VERSION` since which configured defaults that don't apply to a run aren't recorded."""
 _DEFAULT_DRIFT_SINCE = 12
 """The `DRAWING_VERSION` since which the default of `--sky-drift` is recorded as None, rather than as 1."""
+_DATES_READ_SINCE = 11
+"""The `DRAWING_VERSION` of release 1.8, which ordered images by the times in their names."""
+_FORMER_ORDERS = {
+    "as in 1.7": ("name",),
+    "as in 1.8": ("time", "name"),
+    "as in 1.9": (DEFAULT_READING,),
+}
+"""How the releases without `--order` read the names of each image sequence."""
 _UNVERSIONED_RECORDS = 4
 """The last `DRAWING_VERSION` that batch records didn't state."""
 _RELEASED_DIGESTS = {
@@ -82,12 +92,34 @@ def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
         resolved["engine"] = "openvino"
     if resolved and fingerprint["drawing"] < _MODELS_RECORDED_SINCE:
         resolved["models"] = None
+    if resolved and "order" not in fingerprint["settings"]:
+        resolved["order"] = _name_former_order(fingerprint["drawing"])
     return {**values, "made": fingerprint, "settled": resolved}
 
 
 def began_in_rgb(resolved: Mapping[str, Any]) -> bool:
     """Whether a stopped run got converted frames as RGB, as up to 1.4. Its saved states then need RGB too."""
     return bool(resolved) and CONVERTED_TO not in resolved
+
+
+def began_as_two_videos(resolved: Mapping[str, Any]) -> bool:
+    """Whether a stopped run deflickers a single video as two, as up to 1.6. Only then has it an engine."""
+    return "engine" in resolved
+
+
+def began_at_source_size(resolved: Mapping[str, Any]) -> bool:
+    """Whether a stopped run has its source's size, as up to 1.6 even with a larger stylized video."""
+    return bool(resolved) and "output_size" not in resolved
+
+
+def began_without_colour_memory(resolved: Mapping[str, Any]) -> bool:
+    return bool(resolved) and COLOUR_MEMORY not in resolved
+
+
+def kept_orders(resolved: Mapping[str, Any]) -> tuple[str, ...]:
+    """The `ReadSettings.known_orders` with which a stopped run keeps the order of its images."""
+    order = resolved.get("order")
+    return () if order is None else _FORMER_ORDERS.get(order, (order,))
 
 
 def kept_inference_size(resolved: Mapping[str, Any]) -> int | str:
@@ -205,6 +237,12 @@ def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: Styliz
     updated = {name: value for name, value in current.settings.items() if name in of_style}
     done = upgrade_fingerprint(replace(done, settings={**done.settings, **updated}), current)
     return _has_flats(current) and not done.differences(current)
+
+
+def _name_former_order(drawing: int) -> str:
+    if drawing < _DATES_READ_SINCE:
+        return "as in 1.7"
+    return "as in 1.8" if drawing == _DATES_READ_SINCE else "as in 1.9"
 
 
 def _unused_settings(previous: Fingerprint, current: Fingerprint) -> set[str]:

@@ -16,6 +16,7 @@ MAX_PIXELS = 200_000_000
 """The default limit on a frame's pixels. It exceeds any camera, and already needs gigabytes of memory."""
 DEINTERLACE = ("auto", "off")
 ON_ERROR = ("stop", "skip", "keep")
+ORDERS = ("auto", "name", "time", "counter", "wrapped")
 TONE_MAPS = ("auto", "phone", "standard")
 
 
@@ -37,6 +38,10 @@ class ReadSettings:
     """Don't convert images from their ICC profile to sRGB, because the writer embeds the profile."""
     tone_map: str = field(default="auto", repr=False)  # the repr is part of stored keys of the keyframe cache
     """The curve that converts HDR to SDR; 'auto' is 'phone' for HLG with a phone's metadata."""
+    order: str = field(default="auto", repr=False)
+    """How the names of an image sequence are read; 'auto' compares the images if the readings disagree."""
+    known_orders: tuple[str, ...] = field(default=(), repr=False)
+    """Readings that 'auto' takes without comparing images: the first that the names allow, if any."""
 
     def __post_init__(self) -> None:
         check_flag_fields(self, ReadSettings)
@@ -50,9 +55,12 @@ class ReadSettings:
             raise ConfigError(f"on_error must be one of {', '.join(ON_ERROR)}, got {self.on_error!r}")
         if self.tone_map not in TONE_MAPS:
             raise ConfigError(f"tone_map must be one of {', '.join(TONE_MAPS)}, got {self.tone_map!r}")
+        if self.order not in ORDERS:
+            raise ConfigError(f"order must be one of {', '.join(ORDERS)}, got {self.order!r}")
         if self.rate_hz is not None and not 0 < self.rate_hz <= 1000:
             raise ConfigError(f"fps must be above 0 and at most 1000, got {float(self.rate_hz):g}")
 
     def for_result_of(self, source: VideoInfo) -> ReadSettings:
-        """Adopt the tone mapping of an HDR source, since a result may lack the metadata that chose it."""
-        return replace(self, tone_map=source.color.tone_map) if source.color.hdr else self
+        """Adopt the source's order and tone mapping, since a result may lack what chose them."""
+        tone_map = source.color.tone_map if source.color.hdr else self.tone_map
+        return replace(self, tone_map=tone_map, known_orders=(*self.known_orders, source.order))

@@ -7,7 +7,7 @@ import itertools
 import re
 from collections.abc import Generator, Iterator, Sequence
 from fractions import Fraction
-from functools import partial
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ import numpy.typing as npt
 from PIL import ExifTags, Image
 
 from scenivid.errors import InputError, count_noun, join_names
+from scenivid.imaging.planes import Plane
 from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
@@ -24,12 +25,13 @@ from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
-from scenivid.video.image_order import frame_numbers, order_images
+from scenivid.video.image_order import DEFAULT_READING, frame_numbers, list_readings, sort_names
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.clips import batched
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.cutouts import fill_transparent
+from scenivid.video.reading.images.likeness import choose_order, make_thumbnail
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile, to_srgb
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
@@ -38,6 +40,8 @@ from scenivid.video.sequences import describe_sequences, find_sequences, select_
 
 _MAX_LISTED = 5
 """Files that a message lists."""
+_CACHED_THUMBNAILS = 512
+"""Enough for the folders of one run, which opens each of them many times."""
 
 RATE_HZ = Fraction(24)
 """The default frame rate of an image sequence."""
@@ -50,13 +54,13 @@ image_info = partial(
 
 
 def frame_paths(folder: Path) -> list[Path]:
-    """The images in a folder, those that match a pattern, or a single file, in the order of `order_images`.
+    """The images in a folder, those that match a pattern, or a single file, in the order of `sort_names`.
 
     Raises:
         InputError: it can't be read or holds no image.
     """
     directory = folder if folder.is_dir() else folder.parent
-    return [directory / name for name in order_images(_list_names(folder)).names]
+    return [directory / name for name in sort_names(_list_names(folder))]
 
 
 def _list_names(folder: Path) -> list[str]:
@@ -78,7 +82,7 @@ def _list_names(folder: Path) -> list[str]:
     return names
 
 
-def _sequence_paths(folder: Path) -> list[Path]:
+def _sequence_names(folder: Path) -> list[str]:
     """The frames of a folder's one image sequence, or all that a pattern matches."""
     directory, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
     if not folder.is_file():
@@ -87,10 +91,32 @@ def _sequence_paths(folder: Path) -> list[Path]:
         ]
         if absent := absent if pattern is None else match_pattern(pattern, absent):
             raise InputError(f"{directory}: {join_names(absent, _MAX_LISTED)}: {cloud.NOT_DOWNLOADED}")
-    names = order_images(_list_names(folder)).names
-    if pattern is None and len(selected := select_sequence(folder, names)) < len(names):
-        names = order_images(selected).names  # strays have no say in how the names are read
-    return [directory / name for name in names]
+    names = _list_names(folder)
+    return names if pattern else select_sequence(folder, sort_names(names))
+
+
+def _order_frames(directory: Path, names: list[str], settings: ReadSettings) -> tuple[list[str], str]:
+    """Return the names in their order, and the value of `VideoInfo.order`."""
+    readings = list_readings(names)
+
+    def read(name: str) -> Plane | None:
+        try:
+            stat = (directory / name).stat()
+            return _read_thumbnail(directory / name, (stat.st_size, stat.st_mtime_ns), settings.max_pixels)
+        except (InputError, OSError):  # reading the frames reports it
+            return None
+
+    wanted = [readings.default if one == DEFAULT_READING else one for one in settings.known_orders]
+    known = next((one for one in (settings.order, *wanted) if one in readings.orders), None)
+    reading = known or choose_order(readings.orders, read)
+    is_unexpected = len(names) > 1 and settings.order not in ("auto", reading)
+    return readings.orders[reading], reading if readings.is_disputed or is_unexpected else ""
+
+
+@lru_cache(maxsize=_CACHED_THUMBNAILS)
+def _read_thumbnail(path: Path, state: tuple[int, int], max_pixels: int) -> Plane:
+    """`state` only keys the cache."""
+    return make_thumbnail(decode_image(path, max_pixels))
 
 
 def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
@@ -99,7 +125,9 @@ def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
     Raises:
         InputError: no frames, or the first can't be read or is too large.
     """
-    paths = _sequence_paths(folder)
+    directory = folder if folder.is_dir() else folder.parent
+    names, reading = _order_frames(directory, _sequence_names(folder), settings)
+    paths = [directory / name for name in names]
     first = decode_image(paths[0], settings.max_pixels)
     height, width = first.shape[:2]
     rate = settings.rate_hz or RATE_HZ
@@ -116,7 +144,8 @@ def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
         codec=paths[0].suffix.lower().lstrip("."),
         container="frames",
         alpha=first.shape[2] == 4,
-        names=tuple(path.name for path in paths),
+        names=tuple(names),
+        order=reading,
         profiles=settings.keep_profiles,
     )
 
@@ -131,8 +160,8 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
         initial.note(f"omitted, as not part of the image sequence: {join_names(strays, _MAX_LISTED)}")
     if not info.path.is_dir() and len(sequences := find_sequences(info.names)) > 1:
         initial.note(f"the pattern matches {describe_sequences(sequences)}: they are joined")
-    if order := order_images(info.names).note:
-        initial.note(order)
+    for note in order_notes(info):
+        initial.note(note)
 
     def report_added_frames(diagnostics: ReadDiagnostics) -> None:
         """Report frames that another program has added in the meantime."""
@@ -171,11 +200,17 @@ def listed_images_reader(
     return reader
 
 
+def order_notes(*sources: VideoInfo) -> list[str]:
+    """The distinct notes on those image sequences whose order is in doubt."""
+    notes = (list_readings(info.names).describe(info.order) for info in sources if info.order)
+    return list(dict.fromkeys(notes))
+
+
 def missing_numbers(names: Sequence[str]) -> str:
     """Describe the gaps in the numbering of `names`, which are in order; empty if there are none."""
     indices = frame_numbers(names)
     jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
-    if not jumps or indices[-1] - indices[0] > MAX_NUMBER_STEP * len(names):
+    if not jumps or indices != sorted(indices) or indices[-1] - indices[0] > MAX_NUMBER_STEP * len(names):
         return ""  # numbers that don't count frames
     gaps = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
