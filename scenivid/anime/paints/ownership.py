@@ -7,7 +7,7 @@ face. All weights are soft, so that no limb changes its paint from one frame to 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -52,6 +52,30 @@ _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 _LEAST_LOG_ODDS = -30
 """Smaller odds would be subnormal numbers, which are slow."""
+_BLACK = 0.001
+"""Added to a frame's mean level before it is divided. `measure_gain` adds more, so a fade isn't limited."""
+
+
+@dataclass(frozen=True)
+class FollowedLight:
+    """Limits the product of a shot's gains to the ratios that its frames have had.
+
+    A gain misses slow changes, so without a limit, a light that jumps and decays would compound forever.
+    """
+
+    gain: float = 1.0
+    """That product."""
+    darkest: float = 1.0
+    brightest: float = 0.0
+    """The range of the frames' mean levels, which is empty at first."""
+
+    def follow(self, gain: float, before: float, now: float) -> FollowedLight:
+        """Apply as much of a gain as is possible between frames with these mean levels."""
+        darkest = min(self.darkest, before, now)
+        brightest = max(self.brightest, before, now)
+        least = min(self.gain, (now + _BLACK) / (brightest + _BLACK))
+        most = max(self.gain, (now + _BLACK) / (darkest + _BLACK))
+        return FollowedLight(min(max(gain * self.gain, least), most), darkest, brightest)
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,6 +86,7 @@ class PaintMap:
     """The source as RGB, [3, h, w]."""
     planes: Plane
     """As `Paints.of` takes them."""
+    light: FollowedLight = FollowedLight()
 
     @classmethod
     def of(cls, persons: Sequence[PersonPaints], matte: Matte, image: Plane) -> PaintMap:
@@ -74,12 +99,14 @@ class PaintMap:
         if motion is not None:
             sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
             planes = sampler.linear_planes(list(planes))
-        return PaintMap(image, planes[1:]), measure_gain(planes[0], image.mean(0))
+        gain = measure_gain(planes[0], image.mean(0))
+        light = self.light.follow(gain, float(self.image.mean()), float(image.mean()))
+        return PaintMap(image, planes[1:], light), light.gain / self.light.gain
 
     def relight(self, filmed: float, paints: float) -> PaintMap:
         """Multiply the filmed colours and the paints by these factors."""
         gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH) + [1], np.float32)
-        return PaintMap(self.image, gains[:, None, None] * self.planes)
+        return replace(self, planes=gains[:, None, None] * self.planes)
 
     def erase_skin(self, rejected: Plane, kept: Plane) -> PaintMap:
         """Remove the skin's paint around one mask, except beside another. Both have any size."""
@@ -88,7 +115,7 @@ class PaintMap:
             for one in (rejected, kept)
         )
         opacity = self.planes[0] * (1 - erased * (1 - spared))
-        return PaintMap(self.image, np.array([opacity, *self.planes[1:]]))
+        return replace(self, planes=np.array([opacity, *self.planes[1:]]))
 
     def update(
         self, persons: Sequence[PersonPaints], matte: Matte, share: float, motion: PlaneMotion | None
@@ -96,7 +123,7 @@ class PaintMap:
         """Replace a share of a map that was carried to this frame, and all that has entered the frame."""
         entered = 0.0 if motion is None else resize(motion.entered, self.image.shape[1:])
         shares = share + (1 - share) * entered
-        return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), shares))
+        return replace(self, planes=lerp(self.planes, _map_paints(persons, matte, self.image), shares))
 
 
 def _map_paints(persons: Sequence[PersonPaints], matte: Matte, image: Plane) -> Plane:

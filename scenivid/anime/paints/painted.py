@@ -60,6 +60,7 @@ class PersonPaints:
         )
         # The filmed hue keeps pace with the paint, or a passing cast would make other things look like skin.
         filmed = slow.filmed * (fast.filmed.mean(1) / (slow.filmed.mean(1) + 1e-6))[:, None]
+        filmed = filmed.clip(*np.sort([self.swatches.filmed, self.target.filmed], axis=0))
         step = slow.paints - self.swatches.paints
         # A transition or a change of the filmed colour hides a faster step.
         allowed = (
