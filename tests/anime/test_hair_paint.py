@@ -27,3 +27,17 @@ def test_black_hair_is_not_lightened_with_a_dim_face():
     filmed = np.array([0.55 * skin_colour(2), (0.22, 0.22, 0.21)])
     skin, hair = mix_paints(filmed, black_haired, DAYLIGHT, CharacterChoices()).paints
     assert skin @ LUMA > 1.7 * filmed[0] @ LUMA and hair @ LUMA < 0.28
+
+
+@pytest.mark.parametrize("level", [0.02, 0.08, 0.16])
+def test_black_hair_is_deep_but_lighter_than_its_lines(level):
+    black_haired = PersonColours(2, 0.5, np.eye(len(Hair))[list(Hair).index(Hair.BLACK)])
+    filmed = np.array([skin_colour(2), (level,) * 3])
+    hair = mix_paints(filmed, black_haired, DAYLIGHT, CharacterChoices()).paints[1]
+    assert 0.06 < hair @ LUMA < max(level, 0.08) + 0.03 and np.ptp(hair) < 0.02
+
+
+@pytest.mark.parametrize("dye", [(0.1, 0.15, 0.6), (0.55, 0.05, 0.1), (0.95, 0.4, 0.7)])
+def test_dyed_hair_keeps_its_chroma(dye):
+    paints = mix_paints(np.array([skin_colour(2), dye]), BROWN_HAIRED, DAYLIGHT, CharacterChoices()).paints
+    assert np.ptp(paints[1]) >= np.ptp(dye)

@@ -314,7 +314,15 @@ def test_only_clothes_in_the_colour_of_the_skin_get_another_paint(tone):
     assert np.abs(blue.draw() - blue.draw(painted=False))[chest].max() < 0.01
     assert beige.draw()[chest] @ LUMA < 0.9 * beige.draw(painted=False)[chest] @ LUMA
     shirt, face = cv2.cvtColor(np.float32([[beige.draw()[chest], beige.face()]]), cv2.COLOR_RGB2Lab)[0]
-    assert shirt[1] < face[1] - 2 and np.abs(beige.face() - blue.face()).max() < 0.03
+    assert np.linalg.norm(shirt - face) > 4 and np.abs(beige.face() - blue.face()).max() < 0.03
+
+
+@pytest.mark.parametrize("tone", [2, 5, 8])
+def test_skin_that_the_matte_takes_for_clothes_does_not_turn_grey(tone):
+    figure = Figure(tone=tone, shade=1)
+    shot = Shot().film(replace(figure, shirt=tuple(figure.skin)))
+    painted, unpainted = (np.ptp(shot.draw(painted)[105, 90]) for painted in (True, False))
+    assert painted > 0.97 * unpainted
 
 
 def test_the_paints_at_the_border_are_not_extended_into_what_enters():

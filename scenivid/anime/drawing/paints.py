@@ -63,9 +63,9 @@ _SKIN = _Material(
     paler=(1.1, 1.4),
 )
 _HAIR = _Material(
-    same_paint=(0.8, 1.15),
+    same_paint=(0.9, 1.15),
     shadow=(0.45, 0.75),
-    merged=0.6,
+    merged=0.8,
     sheen=0.9,
     glossy=0.0,
     own_hue=0.85,
@@ -90,8 +90,9 @@ _SKIN_LIKE_HUE = (0.07, 0.03)
 _SKIN_LIKE_LEVEL = (0.5, 0.3)
 """The same for its luma and the paint's, relative to the brighter of the two."""
 _CLOTH_DARKENING = 0.14
-_CLOTH_FADING = 0.24
-"""The shares of its luma and saturation that it then loses. On a missed hand, that is only a shadow."""
+_CLOTH_ENRICHING = 0.12
+"""The share of its luma that it then loses, and of its saturation that it gains. It keeps its chroma, so a
+missed arm is only in shadow, and doesn't turn grey."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -177,7 +178,7 @@ def _dye_clothes(
     contrast = abs(surface - paint.luma) / (maximum(surface, paint.luma) + _FLARE)
     worn = opacity * clothes * ramp(layers.cel - layers.skin - layers.hair, *_COVERED)
     share = worn * smoothstep(distance, *_SKIN_LIKE_HUE) * ramp(contrast, *_SKIN_LIKE_LEVEL) * around.warmth
-    saturation = 1 - _CLOTH_FADING * share
+    saturation = 1 + _CLOTH_ENRICHING * share
     return 1 - _CLOTH_DARKENING * share, Hue(saturation * hue.blue, saturation * hue.red)
 
 

@@ -26,12 +26,14 @@ _SKIN_PAINTS = np.array([
 ]) / 255  # fmt: skip
 """Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
 a photograph. Dark skin keeps its lightness, and gains saturation."""
-_HAIR_LIFT = 1.08
-"""It makes up for the lines and shadows that are drawn on hair."""
+_HAIR_LIFT = (0.94, 1.08)
+_FAIR_HAIR = (0.3, 0.55)
+"""A factor of dark hair and of fair or vivid hair, and a ramp of the brightest channel between them. The
+first is measured with its sheen, and the second makes up for the lines and shadows that are drawn on it."""
 _HAIR_SATURATION = 1.15
-_BLACK_HAIR = np.array([0.045, 0.045, 0.07])
-"""Added to black hair by day, so that its lines show and it isn't a muddy grey."""
-_DARK_HAIR = (0.3, 0.08)
+_BLACK_HAIR = np.array([0.045, 0.045, 0.06])
+"""Added to black hair by day, so that its lines show. More would make it milky."""
+_DARK_HAIR = (0.2, 0.02)
 """Luma over which that begins."""
 
 # How far the estimates are trusted.
@@ -214,6 +216,8 @@ def mix_paints(
     in_daylight = np.array([choices.skin or own.skin, choices.hair or hair_paint])
     fill = lerp(*(_KNOWN_FILL if known else _FILL), scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
+    if choices.skin is None:
+        paints[0] = _match_chroma(paints[0], filmed[0], own)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
     paints *= scene.ambient ** ((1 - intended) * ramp(tone, *_PALE))
     estimated = automatic * scene.colour * ramp(cast_size, *_KNOWN_LIGHT)
@@ -243,6 +247,16 @@ def _measure_cast(skin: Array, tone: float) -> Array:
     return np.asarray(illuminant - illuminant @ LUMA)
 
 
+def _match_chroma(paint: Array, filmed: Array, own: Complexion) -> Array:
+    """Add the chroma that a skin's paint lacks, at equal luma. Dim skin has little, so it changes nothing.
+
+    `filmed` keeps its cast, as most of the frame around it does.
+    """
+    pigment = own.skin - own.skin @ LUMA
+    has, needs, adds = (rgb[0] - rgb[1:].min() for rgb in (paint, filmed, pigment))
+    return np.asarray(paint + max(needs - has, 0) / adds * pigment).clip(0)
+
+
 def _mix_hair(balanced: Array, own: Complexion, colours: PersonColours, daylight: float) -> Array:
     """The paint in daylight: the filmed hue, and the filmed lightness relative to the painted face."""
     skin, filmed = balanced
@@ -251,7 +265,7 @@ def _mix_hair(balanced: Array, own: Complexion, colours: PersonColours, daylight
     room = max(1 - filmed.max() / _LIGHTEST_HAIR, 0)
     hair = filmed * np.clip(gain, *_HAIR_GAINS) ** np.sqrt(room)
     luma = hair @ LUMA
-    paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
+    paint = lerp(*_HAIR_LIFT, ramp(hair.max(), *_FAIR_HAIR)) * lerp(luma, hair, _HAIR_SATURATION).clip(0)
     paint += _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR)
     # It was filmed with that cast, and `mix_paints` adds it again.
     return np.asarray(paint * np.exp(-_KEPT_CAST[0] * _measure_cast(skin, own.tone)))
