@@ -350,6 +350,25 @@ def test_teeth_are_white_however_little_of_them_shows(studio, teeth):
     assert image[115:150, 100, 2].max() > 0.85
 
 
+def teeth_and_throat(studio, **acting):
+    """Their heights in the middle of a mouth that was filmed full of teeth, in head units."""
+    actor = Actor(y=40, unit=75, teeth=1, **acting)
+    top, bottom = np.int32(actor.face.points[[13, 14], 1])
+    green = drawn(people(studio), studio, actor)[top - 4 : bottom, 100, 1]
+    return (green > 0.8).sum() / actor.unit, (green < 0.2).sum() / actor.unit
+
+
+def test_teeth_keep_their_height_as_the_jaw_drops(studio):
+    (teeth, throat), (wide_teeth, wide_throat) = (teeth_and_throat(studio, jaw=jaw) for jaw in (0.25, 0.45))
+    assert 0.05 < teeth < 0.12 and wide_teeth == pytest.approx(teeth, abs=0.02)
+    assert wide_throat > throat + 0.08
+
+
+def test_a_grin_is_white_and_a_laugh_is_not(studio):
+    grin, laugh = (teeth_and_throat(studio, jaw=jaw, smile=1)[0] for jaw in (0.22, 0.45))
+    assert grin > 0.18 and laugh < 0.12
+
+
 @pytest.mark.parametrize(
     ("iris", "strongest"), [((0.4, 0.4, 0.4), None), ((0.3, 0.4, 0.55), 2), ((0.35, 0.45, 0.3), 1)]
 )

@@ -52,8 +52,13 @@ _GLOSS = ellipse((0.06, 0), 0.06, 0.016)  # on the middle of the lower lip
 _GLOSS_OPACITY = 0.3
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
-_TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
-_TEETH = (0.05, 0.75)  # a ramp of `Expression.teeth` to their share of that height
+_TONGUE_RADII = (0.3, 0.4)  # shares of the opening's width and height
+
+# Teeth.
+_TEETH = (0.05, 0.75)  # a ramp of `Expression.teeth` to the share of the opening that they may fill
+_UPPER_TEETH = 0.1  # their height
+_BARED = 0.28  # the `Face.gap` of the broadest grin; it grows with the square of the smile
+_JAWS_CLOSED = (0.06, 0.0)  # a ramp of the gap that the smile doesn't explain
 
 
 def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
@@ -80,7 +85,9 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
         cel.fill(gloss, palette.white, detail * _GLOSS_OPACITY * max(lipstick, full * bold))
         cel.line(under_lip, TAPER, palette.line, detail * _UNDER_LIP * full)
         if expression.parted:
-            draw_opening(cel, top, bottom, expression.teeth, palette.white, palette.line)
+            closed = ramp(face.gap - _BARED * expression.smile**2, *_JAWS_CLOSED)
+            tallest = float(lerp(_UPPER_TEETH, (bottom - top)[:, 1].max(), closed))
+            draw_opening(cel, top, bottom, expression.teeth, tallest, palette.white, palette.line)
         cel.line(top, lerp(_PLAIN_WIDTH, _UPPER_WIDTHS, detail).tolist(), palette.line)
         for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
             path = curve(corner + _POUT_LINE * (outwards, 1))
@@ -99,8 +106,15 @@ def _mix_lips(character: Character, palette: FacePalette, dark: float, full: flo
     return palette.of(lerp(natural, unmixed, lipstick)), lipstick
 
 
-def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array, line: Array) -> None:
-    """Draw the gap between two lips. Teeth are always opaque; where less of them shows, they are shorter."""
+def draw_opening(
+    cel: Cel, top: Array, bottom: Array, teeth: float, tallest: float, white: Array, line: Array
+) -> None:
+    """Draw the gap between two lips. Teeth are always opaque; where less of them shows, they are shorter.
+
+    Args:
+        teeth: as in `Expression`.
+        tallest: the most height that they have, however wide the mouth opens.
+    """
     middle = len(top) // 2
     gap = bottom[middle, 1] - top[middle, 1]
     opening = cel.shape(between(top, bottom))
@@ -108,7 +122,8 @@ def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array
     inside = cel.clipped(opening)
     radii = np.multiply(_TONGUE_RADII, (np.ptp(bottom[:, 0]), gap))
     inside.fill(ellipse(bottom[middle], *radii), white * _TONGUE)
-    inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, gap * ramp(teeth, *_TEETH))), white)
+    height = min(gap * ramp(teeth, *_TEETH), tallest)
+    inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, height)), white)
     cel.line(bottom, _LOWER_WIDTHS, line)
 
 

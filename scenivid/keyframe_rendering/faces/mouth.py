@@ -37,7 +37,7 @@ _INSIDE_SIZE = (48, 128)  # rows and columns in which the inside is stored
 _STRETCH = (1.5, 2.0)  # a ramp of a painted gap's growth, over which another inside replaces it
 _OUTLINE = (0.6, 1.0, 0.9, 1.0, 0.6)  # the widths of the line around the opening, in pens
 _UNDER_LINE = 0.06  # by which an opening grows, since that line would hide a narrow one
-_MAX_TEETH = 0.11  # the widest opening that teeth may fill; a wider one shows the throat below them
+_MAX_TEETH = 0.14  # the widest opening that teeth may fill; a wider one shows the throat below them
 _MARGIN = 0.05  # around the opening, for that line
 _COLOURED = (3.0, 30.0)  # a ramp of the chroma around the mouth, in 8-bit levels: a grey painting stays grey
 
@@ -148,7 +148,7 @@ class PaintedMouth:
         cel = Cel(canvas, matrix, ramp(np.ptp(colours, axis=1).mean(), *_COLOURED))
         top, bottom = (curve(edge) for edge in lips)
         cel.paint(Mask(values=np.ones(size, np.float32)), self.line)
-        draw_opening(cel, top, bottom, min(teeth, _MAX_TEETH / max(gap_of(lips), 1e-6)), white, self.line)
+        draw_opening(cel, top, bottom, teeth, _MAX_TEETH, white, self.line)
         outline = [stroke(edge, _OUTLINE, cel.pen) for edge in (top, bottom)]
         cel.fill(outline[0], self.line)
         coverage = Mask(values=np.zeros(size, np.float32))
