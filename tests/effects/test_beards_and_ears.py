@@ -10,6 +10,7 @@ from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.engine.segments.states import load_states, save_states
+from scenivid.perception.faces import accessories
 from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES
 
 CHIN = np.s_[140:144, 96:104]
@@ -66,6 +67,35 @@ def test_a_turned_beard_reaches_as_far_as_the_parser_sees_it_below_the_landmarks
         actor, retouch=lambda image: cv2.ellipse(image, (x, y), (16, 9), 0, 0, 360, colour, -1)
     )
     assert abs(draw(studio, scene)[y + 4, x] - HAIR).max() < 0.05
+
+
+def draw_chin_patch(studio, monkeypatch, skin, factors, belief):
+    """Draw a face with a patch on its chin that the parser takes for skin, and whose beard has `belief`."""
+    monkeypatch.setattr(accessories, "classify_accessories", lambda _: np.float32([belief, 0, 0]))
+    actor = Actor(y=50, unit=60, skin=skin)
+    x, y = np.int32(actor.face.points[152, :2]).tolist()
+    colour = (255 * np.multiply(skin, factors)).tolist()
+    (bare := FaceRig(studio.parser, studio))(plain := studio.scene(actor))
+    parts = bare.people.faces[0].parts.copy()
+    parts[FACIAL_HAIR] = 0.25 * parts[FACE]
+    scene = studio.scene(actor, retouch=lambda rgb: cv2.ellipse(rgb, (x, y), (26, 12), 0, 0, 360, colour, -1))
+    scene = replace(scene, result=plain.source.copy())
+    (rig := FaceRig(lambda _: parts, studio))(scene)
+    return rig.characters[0], scene.result.luma[:, x - 4 : x + 4] / plain.source.luma[y - 15, x], y
+
+
+@pytest.mark.parametrize("skin", [Actor.skin, (0.45, 0.29, 0.21)])
+def test_a_tuft_that_the_models_doubt_is_drawn_as_a_goatee_with_a_thin_moustache(studio, monkeypatch, skin):
+    character, luma, chin = draw_chin_patch(studio, monkeypatch, skin, (0.3, 0.45, 0.6), belief=0.3)
+    hair = character.matte.facial_hair
+    assert hair.cut == "goatee" and hair.moustache_thickness < 0.2
+    assert luma[chin - 8 : chin + 4].max() < 0.6
+
+
+@pytest.mark.parametrize(("factors", "belief"), [((0.45, 0.42, 0.42), 0.3), ((0.3, 0.45, 0.6), 0.02)])
+def test_neither_a_shadow_nor_a_grey_patch_alone_becomes_a_beard(studio, monkeypatch, factors, belief):
+    character, *_ = draw_chin_patch(studio, monkeypatch, Actor.skin, factors, belief)
+    assert not character.attire.beard
 
 
 def test_lenses_behind_which_the_parser_sees_both_eyes_are_not_drawn_dark(studio):

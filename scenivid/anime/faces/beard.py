@@ -13,6 +13,7 @@ from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
+from scenivid.anime.faces.jaw import jaw_opacity
 from scenivid.anime.faces.matte import SkinMatte
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
@@ -35,6 +36,16 @@ _TEMPLES = [21, 251]
 _STRANDS = [[135, 136], [211, 149], [208, 148], [428, 377], [431, 378], [364, 365]]
 _STRAND_END = (0, 0.22)  # from the second of those points
 
+# A goatee.
+_CHIN_TIP = [149, 176, 148, 152, 377, 400, 378]
+_GOATEE_WIDTH = 0.85  # a share of theirs, since the drawn chin is narrower
+_GOATEE_TOP = (0, 0.09, 0.09, 0.19, 0.09, 0.09, 0)  # its height above those points
+_GOATEE_LOCKS = (0, 0.4, 1.0, 0.9, 1.5, 1.2, 1.75, 1.2, 1.5, 0.9, 1.0, 0.4, 0)  # factors of its length
+_GOATEE_LENGTHS = (0.08, 0.2)  # the range of that length
+_TO_GOATEE = np.array([[1, 0, 0], [0, 1, 0.45]])  # affine map from the chin, which must be uncovered
+_GOATEE_OUTLINE = (0.6, 1.0, 0.6)
+_GOATEE_SHADE = 0.62  # a factor of its RGB, which is measured with the skin that shows through
+
 # Each half of a moustache, from the middle outwards.
 _LIP = [[0, 37, 39, 40, 61], [0, 267, 269, 270, 291]]
 _NOSE = [[2, 97, 98, 206, 216], [2, 326, 327, 426, 436]]
@@ -42,6 +53,7 @@ _TIPS = [[57, 212], [287, 432]]  # of a narrow and of a wide one
 _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[..., None]
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
+_SPAN = (0.85, 1.0)  # factors of their widths; a thin one ends with the drawn mouth, which is narrower
 _UNDER_LIP = [[13, 82, 81, 191, 78], [13, 312, 311, 415, 308]]
 _OVERHANG = (0, 0.02)  # of the longest, from there; more would hide the gap between the lips
 _IN_FRONT = (0.0, 0.2)  # a ramp of `FacialHair.overhang`
@@ -76,7 +88,7 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
             shapes.erase(cel.shape(_outline_bare_face(face)), form)
     if opacity := worn * form:
         shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
-        moustache = _cover_moustache(cel, face, hair.density, hair.moustache_width, hair.overhang)
+        moustache = _cover_moustache(cel, face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
         shapes.add(moustache, opacity * hair.moustache)
     return shapes * mask
 
@@ -88,7 +100,7 @@ def shape_overhang(cel: Cel, face: Face, character: Character) -> Mask:
         opacity := ramp(hair.overhang, *_IN_FRONT) * hair.moustache * character.attire.beard
     ):
         return Mask()
-    mask = _cover_moustache(cel, face, hair.density, hair.moustache_width, hair.overhang)
+    mask = _cover_moustache(cel, face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
     return replace(mask, values=opacity * mask.values)
 
 
@@ -122,6 +134,7 @@ def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array
         thinned = lerp(palette.shade, palette.hair, lerp(_SPARSEST, 1, hair.density))
         paint = lerp(paint, thinned, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
     darkened = paint * min(_PALEST * (palette.skin @ LUMA) / (paint @ LUMA + 1e-3), 1)
+    darkened = darkened * lerp(1, _GOATEE_SHADE, hair.goatee)
     if palette.beard is not None:  # a long beard continues in the style's paint
         paint, darkened = lerp([paint, darkened], palette.beard, ramp(hair.length, *_CONTINUES))
     return lerp(darkened, lerp(paint, palette.white, _WHITENED), ramp(hair.whiteness, *_WHITE))
@@ -136,11 +149,31 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
         return
     cel = cel.behind(cel.through(matte.grid.view.matrix).region_stencil(matte.visible_edge))
     ink = _LINE * mix_beard(hair, matte, palette)
-    halves = _shape_moustache(face, hair.density, hair.moustache_width, hair.overhang)
+    halves = _shape_moustache(face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
     edges = [edge for half in halves for edge in half]
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
     for paths, share in (edges, hair.moustache), (strands, hair.bulk * hair.heights.mean()):
         cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
+
+
+def draw_goatee(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
+    """A tuft with pointed locks, which hangs in front of the jaw's line and of the neck."""
+    matte = character.matte
+    hair = matte.facial_hair
+    if hair is None or not (
+        opacity := hair.goatee * character.attire.beard * jaw_opacity(character.visibility)
+    ):
+        return
+    chin = lerp(face.mesh[152], face.mesh[_CHIN_TIP], _GOATEE_WIDTH)
+    length = np.clip(hair.tuft_length, *_GOATEE_LENGTHS)
+    top = curve(chin - np.outer(_GOATEE_TOP, (0, 1)))
+    roots = np.hstack([profile(axis.tolist(), len(_GOATEE_LOCKS)) for axis in chin.T])
+    locks = roots + np.outer(_GOATEE_LOCKS, (0, length))
+    lowered = cel.through(_TO_GOATEE).through(matte.grid.view.matrix)
+    cel = cel.behind(lowered.region_stencil(matte.visible_edge))
+    with cel.group(opacity):
+        cel.fill(between(top, locks), mix_beard(hair, matte, palette))
+        cel.line(locks, _GOATEE_OUTLINE, palette.line)
 
 
 def _outline_beard(face: Face, hair: FacialHair, half: Array, neck: Array) -> Array:
@@ -163,15 +196,17 @@ def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float, overh
     return cel.shape(*(between(*half) for half in _shape_moustache(face, thickness, width, overhang)))
 
 
-def _shape_moustache(face: Face, thickness: float, width: float, overhang: float) -> list[list[Array]]:
-    """The upper and the lower edge of each half."""
+def _shape_moustache(face: Face, thickness: float, width: float, overhang: float) -> Array:
+    """The upper and the lower edge of each half, [2, 2, n, 2]."""
     mesh = face.mesh
     top, bottom = (
         lerp(mesh[_LIP], mesh[_NOSE], lerp(thin, thick, thickness)) for thin, thick in (_TOP, _BOTTOM)
     )
     bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, overhang)
     tips = lerp(mesh[_TIPS][:, 0], mesh[_TIPS][:, 1], width)
-    return [[curve(np.vstack([edge[side], tips[side]])) for edge in (top, bottom)] for side in (0, 1)]
+    halves = [[curve(np.vstack([edge[side], tips[side]])) for edge in (top, bottom)] for side in (0, 1)]
+    span = lerp(*_SPAN, ramp(max(thickness, width), 0, _THIN_WIDTH))
+    return lerp(mesh[0], np.array(halves), np.array([span, 1]))
 
 
 def _join(left: Array, right: Array) -> Array:

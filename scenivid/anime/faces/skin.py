@@ -10,7 +10,14 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.anime.faces.beard import draw_stubble, draw_whiskers, mix_beard, parsed_share, shape_beard
+from scenivid.anime.faces.beard import (
+    draw_goatee,
+    draw_stubble,
+    draw_whiskers,
+    mix_beard,
+    parsed_share,
+    shape_beard,
+)
 from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
@@ -129,6 +136,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     _paint_make_up(grid, character, palette)
     cel.paint(grid.image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone, beard)
+    draw_goatee(cel, face, character, palette)
     draw_whiskers(cel, face, character, palette)
     draw_ears(cel.clipped(cover), face, character, palette)
     return cel.clipped(cover)

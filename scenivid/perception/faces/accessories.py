@@ -14,10 +14,12 @@ import numpy as np
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
+from scenivid.perception.faces.facial_hair import rate_tuft
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 
 _BEARD = (0.12, 0.55)
+_TUFT_ODDS = 16.0  # what a tuft on the chin multiplies a beard's odds by, since the model doubts a short one
 _GLASSES = (0.2, 0.82)
 _DARK_LENSES = (0.2, 0.6)
 _HIDDEN_EYES = (0.6, 0.2)  # `Head.parsed_eyes`; dark lenses would erase eyes that lie only in a shadow
@@ -79,6 +81,8 @@ class Accessories:
         weights = np.full(len(self.views), _WITHOUT_MESH)
         seen = classify_accessories(head)
         if has_mesh:
+            raised = seen[0] * _TUFT_ODDS ** rate_tuft(head)
+            seen[0] = raised / (raised + 1 - seen[0])
             seen[2] *= ramp(head.parsed_eyes.min(), *_HIDDEN_EYES)
             uncovered = head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)

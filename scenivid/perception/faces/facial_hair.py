@@ -12,13 +12,13 @@ from typing import Literal
 
 import numpy as np
 
-from scenivid.imaging.colour import LUMA
+from scenivid.imaging.colour import LUMA, OPPONENTS
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
-from scenivid.perception.people_parser import FACIAL_HAIR, HAIR
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR, HAIR, SKIN
 
 _HIGHEST = [
     [227, 137, 147, 187, 207, 216, 57, 106, 182, 83, 18],
@@ -27,10 +27,14 @@ _HIGHEST = [
 """The upper edge of the fullest beard, from each ear to the middle."""
 _ACROSS = np.linspace(0.1, 0.9, 8)[:, None, None, None]  # samples between the jaw and that edge
 _CHIN = slice(7, None)  # of the points along it
+_SIDES = slice(3, 7)  # the same between the chin and the corner of the jaw
 _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
 _ON_UPPER_LIP = [73, 72, 302, 303]
 _BESIDE_MOUTH = [[216, 212], [436, 432]]
 _BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
+_CHIN_TIP = [176, 148, 152, 377, 400]
+_ACROSS_TIP = np.linspace((0, -0.1), (0, 0.05), 4)[:, None]  # offsets from those
+_BELOW_TIP = np.linspace((0, 0.025), (0, 0.275), 6)[:, None]
 
 _CUTS = {
     "none": np.zeros(11),
@@ -54,6 +58,7 @@ _UNDER_CHIN = 0.4  # the log brightness that the shadow of the head takes
 _HANGING = (0.25, 0.4)  # `FacialHair.length`
 _HIDES_JAW = (0.2, 0.5)  # `FacialHair.heights` on the chin
 _ON_LIP = (0.0, 0.1)  # `Head.beard` from which there is a moustache, as on nearly every beard
+_FULL_LIP = (0.15, 0.55)  # its contrast divided by the beard's, from a thin one to a thick one
 _UNMIXING = 1.25  # a power of the hair's contrast with the skin, which shows through it
 _GREYNESS = 2.2  # the weight of lost redness in the contrast with the skin, beside lost brightness
 _DENSE = (-0.1, 1.0)  # that contrast from stubble to hair that hides the skin
@@ -64,6 +69,13 @@ _RED = (1.5, 2.0)  # the same for a red beard
 _WHITE = (0.8, 1.1)  # a white beard's blue divided by the skin's; on dark skin, a black one has as much luma
 _DARKER = (0.45, 0.85)  # the log brightness by which white or dyed hair exceeds a dark beard
 _COLOURED = (0.05, 0.15)  # the skin's saturation, from black and white to colour
+_GREYER = (0.1, 0.24)  # the redness that short hair takes from skin of any tone, and a shadow doesn't
+_DIMMER = (0.12, 0.42)  # the same for its log brightness
+_SUSPECTED = (0.02, 0.2)  # the parser's probability, which is low for short hair on dark skin
+_LIT = (0.12, 0.25)  # the skin's luma; below that, noise and compression decide what is grey
+_TUFTED = (0.38, 0.62)  # the share of the chin's tip that has such hair
+_ON_SIDES = (0.05, 0.25)  # `FacialHair.heights` there
+_HAS_TUFT = (0.3, 0.45)  # `FacialHair.tuft`
 _BLACK = 0.05  # added to a level before a division
 _RATE = 0.06  # the least weight of a new measurement
 
@@ -94,12 +106,26 @@ class FacialHair:
     """How many measurements at landmarks are averaged."""
     overhang: float = 0.0
     """1 if the moustache hides the upper lip."""
+    moustache_thickness: float = 1.0
+    """0 for a thin line of hair."""
+    tuft: float = 0.0
+    """The result of `rate_tuft`."""
+    tuft_length: float = 0.0
+    """How far that hair hangs below the mesh's chin, in head units."""
 
     @property
     def cut(self) -> Literal["moustache", "goatee", "full"]:
         """The nearest of the cuts that a user can choose."""
+        if self.goatee > 0.5:
+            return "goatee"
         covered = np.maximum(self.heights, self.stubble)
         return min(("moustache", "goatee", "full"), key=lambda cut: np.linalg.norm(covered - _CUTS[cut]))
+
+    @property
+    def goatee(self) -> float:
+        """1 for a tuft on the tip of the chin that is no part of a larger beard."""
+        larger = max(ramp(self.heights[_SIDES].mean(), *_ON_SIDES), self.bulk)
+        return ramp(self.tuft * (1 - larger), *_HAS_TUFT)
 
     @property
     def bulk(self) -> float:
@@ -123,6 +149,14 @@ def contrast_of_hair(relative: Array) -> Array:
     return np.asarray(-relative[..., 0] - _GREYNESS * relative[..., 1])
 
 
+def rate_tuft(head: Head) -> float:
+    """How clearly short hair grows on the tip of the chin, 0..1. The parser takes most of it for skin."""
+    points = head.face.mesh[_CHIN_TIP] + _ACROSS_TIP
+    suspicion = ramp(head.probability(FACIAL_HAIR, points).mean(1).max(), *_SUSPECTED)
+    is_lit = ramp(head.skin @ LUMA, *_LIT)
+    return float(ramp(is_lit * suspicion * _find_short_hair(head, points).mean(), *_TUFTED))
+
+
 def update_facial_hair(
     before: FacialHair | None, head: Head, has_mesh: bool, cut: str | None, replaced: float
 ) -> FacialHair:
@@ -139,6 +173,7 @@ def update_facial_hair(
         heights = _CUTS[cut]
         seen = replace(seen, heights=heights, stubble=0 * heights, length=heights.any() * seen.length)
         seen = replace(seen, moustache=1, density=max(seen.density, _CHOSEN_DENSITY))
+        seen = replace(seen, moustache_thickness=seen.density, tuft=heights.any() * seen.tuft)
     if before is None:
         return seen
     weight = has_mesh * float(head.at(head.core, head.face.mesh[_HIGHEST[head.face.near_side][2:]]).min())
@@ -151,7 +186,8 @@ def _measure(head: Head, views: float) -> FacialHair:
     mesh = head.face.mesh
     points = lerp(*beard_limits(head.face), _ACROSS)
     region = ramp(head.at(head.beard, points), *_HAIRY)
-    contrast = _measure_contrast(head, points, head.at(head.brightness, mesh[CHEEKS]).mean(1, keepdims=True))
+    cheeks = head.at(head.brightness, mesh[CHEEKS]).mean(1, keepdims=True)
+    contrast = _measure_contrast(head, points, cheeks)
     own = np.quantile(contrast, _OWN_RANK, weights=region + 1e-6, method="inverted_cdf").clip(*_OWN_CONTRASTS)
     heights, stubble = (
         _merge_halves(head, region * ramp(contrast / own, *share)).mean(0) for share in (_COVERED, _STUBBLED)
@@ -161,6 +197,8 @@ def _measure(head: Head, views: float) -> FacialHair:
     length = float(hanging @ ramp(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
     has_chin = max(ramp(_merge_halves(head, region)[:, _CHIN].mean(), *_ON_CHIN), length)
     lip = head.at(head.beard, mesh[_UPPER_LIP]).max()
+    on_lip = _merge_halves(head, _measure_contrast(head, mesh[_UPPER_LIP], cheeks)).mean()
+    under_tip = _find_short_hair(head, mesh[_CHIN_TIP] + _BELOW_TIP).mean(1)
     beside_mouth = _merge_halves(head, ramp(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
 
     filmed = head.skin * head.divide_by_skin(_mean_colour(head, head.beard)) ** _UNMIXING
@@ -172,18 +210,32 @@ def _measure(head: Head, views: float) -> FacialHair:
     redness = (1 - colour[1] / (colour[0] + 1e-3)) / max(
         1 - head.skin[1] / (head.skin[0] + 1e-3), _COLOURED[0]
     )
+    density = ramp(float(contrast_of_hair(np.minimum(head.to_relative(colour), 0))), *_DENSE)
+    whiteness = has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE)
     return FacialHair(
         heights=has_chin * ramp(heights, *_ABOVE_JAW),
         stubble=has_chin * stubble,
         length=length,
         moustache=max(ramp(lip, *_ON_LIP), 1 - has_chin),
         moustache_width=max(float(beside_mouth.max()), length),
-        density=max(ramp(float(contrast_of_hair(np.minimum(head.to_relative(colour), 0))), *_DENSE), length),
+        density=max(density, length),
         colour=relative,
-        whiteness=has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE),
+        whiteness=whiteness,
         is_distinct=shows * _differs_from_hair(head, colour, has_colour * saturation / skin),
         views=views,
         overhang=ramp(float(head.probability(FACIAL_HAIR, mesh[_ON_UPPER_LIP]).mean()), *_HAIRY),
+        moustache_thickness=max(density * max(ramp(on_lip / own, *_FULL_LIP), whiteness), length),
+        tuft=rate_tuft(head),
+        tuft_length=float(np.minimum.accumulate(under_tip).mean() * _BELOW_TIP.max()),
+    )
+
+
+def _find_short_hair(head: Head, points: Array) -> Array:
+    """1 at points of the face or the neck that are both darker and greyer than its skin."""
+    relative = np.log(head.colours(points)) @ OPPONENTS.T  # in `Head.relative`, a deep shadow is grey too
+    is_bare = sum(head.probability(part, points) for part in (FACE, FACIAL_HAIR, SKIN))
+    return np.asarray(
+        ramp(-relative[..., 0], *_DIMMER) * ramp(-relative[..., 1], *_GREYER) * ramp(is_bare, *_HAIRY)
     )
 
 
