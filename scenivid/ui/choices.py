@@ -96,6 +96,7 @@ class Choices(_StyleOptions):
     audio: str | None = None
     tone_map: str | None = None
     face_recognition: str | None = None
+    order: str = StylizeSettings.order
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -236,7 +237,7 @@ class Choices(_StyleOptions):
         """Convert to the engine's settings, without the time range, the size and the format."""
         values: dict[str, Any] = {
             name: value
-            for name in (*STYLE_OPTIONS, "quality", "tone_map")
+            for name in (*STYLE_OPTIONS, "quality", "tone_map", "order")
             if (value := getattr(self, name)) is not None
         }
         values |= {name: files[name] for name in self.uploads}

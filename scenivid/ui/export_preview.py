@@ -16,6 +16,7 @@ from scenivid.ui.sources import poster_at
 from scenivid.ui.work.jobs import UiJob
 from scenivid.video.compare import Focus, compare_frames
 from scenivid.video.open import open_video
+from scenivid.video.reading.settings import ReadSettings
 
 _SEARCH_S = 6.0
 """Seconds after the frame in which subjects are searched. Later ones rarely affect its crop."""
@@ -26,14 +27,16 @@ def preview_export(job: UiJob, result: Path, export: Export) -> bytes:
     start = job.choices.start or 0.0
     at = 0.0 if job.still else poster_at(result)
     duration = None if job.still else min(at + _SEARCH_S, job.choices.duration or at + _SEARCH_S)
-    focus = _focus(job.source_path, start, duration)(start + at) if export.follows else export.position
-    before = small_frame(job.source_path, start + at, job.choices.tone_map).array[0]
+    source, order = job.source_path, job.choices.order
+    focus = _focus(source, start, duration, order)(start + at) if export.follows else export.position
+    before = small_frame(source, start + at, job.choices.tone_map, order).array[0]
     after = small_frame(result, at, job.choices.tone_map).array[0]
     image = compare_frames(before, after, export.shape, export.layout, focus, export.language)
     return encode_jpeg(Clip(image[None], (Fraction(0),)))
 
 
 @cached_by_file
-def _focus(source: Path, start: float, duration: float | None) -> Focus:
-    with open_video(source, start=exact_time(start or None), duration=exact_time(duration)) as reader:
+def _focus(source: Path, start: float, duration: float | None, order: str) -> Focus:
+    reading = ReadSettings(order=order)
+    with open_video(source, "auto", exact_time(start or None), exact_time(duration), reading) as reader:
         return follow_person(reader, Meter(lambda state: None))

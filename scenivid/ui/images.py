@@ -31,12 +31,11 @@ def poster(path: Path) -> bytes:
     return encode_jpeg(small_frame(path, 0.0 if is_image else poster_at(path)), quality=85)
 
 
-def small_frame(path: Path, at: float, tone_map: str | None = None) -> Clip:
+def small_frame(path: Path, at: float, tone_map: str | None = None, order: str = "auto") -> Clip:
     """Read the frame at `at` seconds at the size of a poster, with square pixels."""
     info = cached_probe(path)
-    return square_pixels(
-        read_frame(SourceFile.from_info("", path, info), at, _POSTER_LONG_SIDE, tone_map), info.sample_aspect
-    )
+    source = SourceFile.from_info("", path, info, order)
+    return square_pixels(read_frame(source, at, _POSTER_LONG_SIDE, tone_map), info.sample_aspect)
 
 
 def image_as_jpeg(path: Path, tone_map: str | None = None) -> bytes:

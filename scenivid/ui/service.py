@@ -193,7 +193,7 @@ class UiService:
             "source": source.path, "start": choices.start, "duration": choices.duration, **fields,
             "images": dict(zip(choices.keyframe_uploads, self.keyframe_files(user, choices), strict=True)),
             "device": self.device, "home": self.storage.home, "user": user, "painted": choices.painted,
-            "tone_map": choices.tone_map or "auto",
+            "tone_map": choices.tone_map or "auto", "order": choices.order,
         }  # fmt: skip
         key = new_id()  # an earlier result isn't reused, because its uploads may have been deleted
         return self.tasks.submit(user, kind, key, self.storage.previews(user), values)
@@ -239,7 +239,7 @@ class UiService:
         values: dict[str, Any] = {
             "source": job.source_path, "result": folder / job.result, "quick": quick,
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
-            "tone_map": job.choices.tone_map or "auto",
+            "tone_map": job.choices.tone_map or "auto", "order": job.choices.order,
         }  # fmt: skip
         if export is not None:
             key, values = f"{job.id}/{export.name}", {**values, "export": asdict(export), "still": job.still}

@@ -19,6 +19,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import ReadSettings
 
 PART = ".part"
 MAX_CUT_SEARCH_S = 30.0
@@ -47,19 +48,21 @@ class SourceFile:
     still: bool
     """Whether it is a single image."""
     hdr: bool = False
+    order: str = "auto"
+    """That of a request, in which an image sequence is read."""
 
     @classmethod
-    def from_info(cls, name: str, path: Path, info: VideoInfo) -> SourceFile:
+    def from_info(cls, name: str, path: Path, info: VideoInfo, order: str = "auto") -> SourceFile:
         photograph = info.frames == 1 and path.suffix.lower() in _HEIF_SUFFIXES
         still = path.is_file() and (len(info.names) == 1 or photograph)
         duration = None if still or info.duration is None else float(info.duration)
-        rate_hz, hdr = float(info.rate_hz), info.color.hdr
-        return cls(name, path, path.name, info.width, info.height, rate_hz, info.frames, duration, still, hdr)
+        size, rate_hz = (info.width, info.height), float(info.rate_hz)
+        return cls(name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, order)
 
     def as_json(self) -> dict[str, Any]:
         """Serialize for the API, without the server's path."""
         values = asdict(self)
-        del values["path"]
+        del values["path"], values["order"]
         return values | {"poster": 0.0 if self.still else poster_at(self.path)}
 
 
@@ -71,7 +74,7 @@ class Sources:
     folders: tuple[Path, ...] = ()
     """Files below these may be named by their path."""
 
-    def find(self, user: str, name: str) -> SourceFile:
+    def find(self, user: str, name: str, order: str = "auto") -> SourceFile:
         """Find and probe a source.
 
         Raises:
@@ -84,7 +87,7 @@ class Sources:
             raise InputError(f"{path.name} no longer exists") from exc
         except InputError as exc:
             raise InputError(str(exc).replace(f"{path}", path.name)) from exc
-        return SourceFile.from_info(name, path, info)
+        return SourceFile.from_info(name, path, info, order)
 
     def begin_upload(self, user: str, name: str) -> tuple[str, Path]:
         """Return a new upload's name and the partial file to write; call `finish_upload` afterwards."""
@@ -172,8 +175,9 @@ def with_tone_map(info: VideoInfo, tone_map: str | None) -> VideoInfo:
 
 def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:
     """Open a reader at `start`, reusing the file's cached frame times."""
-    scan = _cached_scan(source.path)
-    return open_scanned(scan, start) if scan else open_video(source.path, start=start)
+    if scan := _cached_scan(source.path):
+        return open_scanned(scan, start)
+    return open_video(source.path, start=start, how=ReadSettings(order=source.order))
 
 
 def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
@@ -195,7 +199,7 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
         raise ConfigError(f"end must be after start, by at most {MAX_CUT_SEARCH_S:g} seconds")
     if source.still or (source.duration is not None and start >= source.duration):
         return []
-    searched = _searched_ranges(source.path)
+    searched = _searched_ranges(source.path).setdefault(source.order, {})
     for (first, last), cuts in searched.copy().items():  # other threads add to it
         if first <= start and end <= last:
             return [time for time in cuts if start < time <= end]
@@ -203,8 +207,8 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
 
 
 @cached_by_file
-def _searched_ranges(path: Path) -> dict[tuple[float, float], list[float]]:
-    """The cuts in each range of a file that has been searched; the caller fills it."""
+def _searched_ranges(path: Path) -> dict[str, dict[tuple[float, float], list[float]]]:
+    """For each order, the cuts in each range of a file that has been searched; the caller fills it."""
     return {}
 
 

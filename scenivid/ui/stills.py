@@ -205,6 +205,7 @@ class StillRenderer:
         settings = StylizeSettings(
             DEFAULT_STYLE,
             tone_map=choices.tone_map or "auto",
+            order=choices.order,
             face_recognition=choices.face_recognition or style.face_recognition,
             keep_face=choices.keep_face,
             character=choices.character,
@@ -401,7 +402,7 @@ def _time_of(frame: Clip, source: SourceFile) -> Fraction:
 
 def _frame_key(source: SourceFile, at: float, long_side: int) -> Hashable:
     stat = source.path.stat()
-    return source.path, stat.st_mtime_ns, stat.st_size, round(at, 3), long_side
+    return source.path, stat.st_mtime_ns, stat.st_size, source.order, round(at, 3), long_side
 
 
 def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:

@@ -56,7 +56,7 @@ def test_previews_views_exports_and_flicker_use_it(wall, tmp_path):
         "source": wall, "result": stylize(wall, tmp_path / "out.mp4", style="none", tone_map="phone").output,
         "folder": tmp_path, "start": None, "duration": None, "device": "cpu", "tone_map": "phone",
         "at": 0, "seconds": 1, "choices": {"style": "none", "tone_map": "phone"},
-        "export": asdict(export), "still": False, "quick": False,
+        "export": asdict(export), "still": False, "quick": False, "order": "auto",
     }  # fmt: skip
     for kind in "moving", "views", "export", "wipe", "flicker":
         tasks._TASKS[kind](values, Meter(lambda state: None))

@@ -61,7 +61,7 @@ def _start_task(
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
     fields, choices = split_request(body, ("source", "at", "watched"))
     at = parse_time(fields.get("at", 0))
-    source = service.sources.find(user, fields["source"])
+    source = service.sources.find(user, fields["source"], choices.order)
     return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
 
 
@@ -79,7 +79,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     async def still(user: User, body: JsonBody) -> Response:
         fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
-        source = await run_in_threadpool(service.sources.find, user, fields["source"])
+        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices.order)
         at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(poster_at, source.path)
         files = await run_in_threadpool(service.files, user, choices)
         sizes = {name: bool(fields.get(name)) for name in _SIZES}
@@ -165,7 +165,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
         fields, choices = split_request(body, ("source", "at"))
-        source = service.sources.find(user, fields["source"])
+        source = service.sources.find(user, fields["source"], choices.order)
         return service.stills.faces(source, parse_time(fields.get("at", 0)), choices)
 
     @router.post(
@@ -175,7 +175,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def list_cast(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "point"))
-        source = service.sources.find(user, fields["source"])
+        source = service.sources.find(user, fields["source"], choices.order)
         if fields.get("point") is not None:
             choices = add_point(choices, fields["point"])
         return {"people": service.stills.cast(source, choices, service.files(user, choices))}
@@ -184,11 +184,11 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"
     )
     def export_frame(source: str, user: User, at: float = 0.0, options: str | None = None) -> Response:
-        file = service.sources.find(user, source)
+        choices = Choices() if options is None else Choices.from_json(json_object(options, "options"))
+        file = service.sources.find(user, source, choices.order)
         path = file.path
-        image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings())
+        image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings(order=file.order))
         if options is not None:
-            choices = Choices.from_json(json_object(options, "options"))
             stylized = service.stills.lossless(file, at, choices, service.files(user, choices))
             image = replace(image, image=resize_image(interleave(stylized.array[0]), image.image.shape[:2]))
         headers = attachment(frame_file_name(path, image.time))

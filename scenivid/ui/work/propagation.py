@@ -25,7 +25,7 @@ from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders
 
-PROPAGATION_OPTIONS = ("paint", "propagation", "start", "duration", "tone_map")
+PROPAGATION_OPTIONS = ("paint", "propagation", "start", "duration", "tone_map", "order")
 """The options that a propagation uses, besides `painted`."""
 _NOTES = "notes.json"
 _SHORT_S = 10.0
@@ -121,6 +121,7 @@ def _preview_file(source: Path, choices: Choices) -> Path:
     identity = [str(source), stat.st_mtime_ns, stat.st_size, choices.painted]
     identity += [] if choices.propagation in (None, "auto") else [choices.propagation]
     identity += [] if choices.tone_map in (None, "auto") else [choices.tone_map]
+    identity += [] if choices.order == "auto" else [choices.order]
     return _file(f"window-{hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:24]}")
 
 

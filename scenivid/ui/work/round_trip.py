@@ -82,7 +82,11 @@ def read_result(folder: Path) -> dict[str, Any]:
 def _settings(values: Mapping[str, Any]) -> StylizeSettings:
     start, duration = exact_time(values["start"]), exact_time(values["duration"])
     return StylizeSettings(
-        device=values["device"], start=start, duration=duration, tone_map=values["tone_map"]
+        device=values["device"],
+        start=start,
+        duration=duration,
+        tone_map=values["tone_map"],
+        order=values["order"],
     )
 
 

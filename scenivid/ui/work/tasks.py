@@ -74,6 +74,7 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         start=exact_time(values["start"]),
         duration=exact_time(values["duration"]),
         tone_map=values["tone_map"],
+        order=values["order"],
         quick=values["quick"],
         perceptual=False,
     )
@@ -105,6 +106,7 @@ def _export(values: Mapping[str, Any], meter: Meter) -> None:
         start=exact_time(values["start"] or 0),
         duration=exact_time(values["duration"]),
         tone_map=values["tone_map"],
+        order=values["order"],
         overwrite=True,
     )
 
@@ -127,6 +129,7 @@ def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
         start=start,
         duration=min(duration or _MAX_COMPARISON_S, _MAX_COMPARISON_S),
         tone_map=values["tone_map"],
+        order=values["order"],
         overwrite=True,
         strip_location=True,
         progress=meter.begin(layout),

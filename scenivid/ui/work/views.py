@@ -49,11 +49,11 @@ def _transcode(
     output: Path,
     start: Fraction | None,
     duration: Fraction | None,
-    tone_map: str,
+    reading: ReadSettings,
     progress: Callable[[int, int | None], None],
 ) -> None:
     """Write a part of a video as H.264 of at most `SHORT_SIDE`, with its audio."""
-    with open_video(source, "auto", start, duration, ReadSettings(tone_map=tone_map)) as reader:
+    with open_video(source, "auto", start, duration, reading) as reader:
         info = proxy_info(reader.info, SHORT_SIDE)
         with open_writer(output, info, FOR_BROWSERS, start=start, duration=duration) as writer:
             done = 0
@@ -87,7 +87,8 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
             (folder / view).write_bytes(image_as_jpeg(path, values["tone_map"]))
         else:
             view = f"{name}.view.mp4"
-            _transcode(path, folder / view, start, duration, values["tone_map"], meter.begin(name))
+            reading = ReadSettings(tone_map=values["tone_map"], order=values["order"])
+            _transcode(path, folder / view, start, duration, reading, meter.begin(name))
             meter.end()
         views[name] = {"file": view, "offset": 0.0}
     atomic.write_file(folder / VIEWS, json.dumps(views))
