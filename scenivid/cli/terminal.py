@@ -1,7 +1,7 @@
 """All output of the command line. It is escaped here, so that no file name or metadata can act as markup.
 
 Messages are records of the logger `scenivid`. They go to stderr as text or JSON lines, and to the log file
-with a timestamp.
+with a timestamp. Results go to stdout.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import sys
 import unicodedata
 from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -64,14 +65,12 @@ def print_qr_code(address: str) -> None:
 
 def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequence[str] = (), *,
           err: bool = False) -> None:  # fmt: skip
-    """Print a table of plain text.
+    """Print a table of plain text on stdout.
 
     Args:
         colours: the colour of each row's first cell; empty for none.
-        err: print on stderr, and not at all under --quiet or --progress json.
+        err: print on stderr instead.
     """
-    if err and not is_human_readable():
-        return
     from rich.console import Console  # importing it at the top would double the time of --help
     from rich.table import Column, Table
     from rich.text import Text
@@ -80,7 +79,43 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
     for index, row in enumerate(rows):
         styles = [colours[index] if colours else "", *[""] * len(row)]
         grid.add_row(*(Text(escape_controls(cell), style) for cell, style in zip(row, styles, strict=False)))
-    Console(stderr=err).print(grid)
+    console = Console(stderr=err)
+    with console.capture() as captured:  # rich would answer a closed pipe with exit status 1
+        console.print(grid)
+    click.echo(captured.get(), nl=False, err=err)
+
+
+@dataclass(frozen=True)
+class Results:
+    """Prints a command's findings on stdout, unless --json, --progress json or --quiet makes them messages.
+
+    Scripts may read them from stderr, so they also go there if that is redirected apart from stdout.
+    """
+
+    as_json: bool
+
+    def say(self, line: str, event: str = "note") -> None:
+        """Print one line, which the log file gets too."""
+        line = " ".join(line.split())
+        _log.info(line, extra={"event": event, "hidden": not self._on_stderr})
+        if self._on_stdout:
+            out(_label(line, event))
+
+    def table(
+        self, columns: Sequence[str], rows: Sequence[Sequence[str]], colours: Sequence[str] = ()
+    ) -> None:
+        if self._on_stderr and is_human_readable():
+            table(columns, rows, colours, err=True)
+        if self._on_stdout:
+            table(columns, rows, colours)
+
+    @property
+    def _on_stdout(self) -> bool:
+        return is_human_readable() and not self.as_json
+
+    @property
+    def _on_stderr(self) -> bool:
+        return not self._on_stdout or _is_stderr_redirected_apart()
 
 
 def spinner(text: str) -> AbstractContextManager[object]:
@@ -208,9 +243,7 @@ class _StderrHandler(logging.Handler):
 
 class _TextFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
-        text = escape_controls(super().format(record))
-        event = getattr(record, "event", "")
-        return f"{event}: {text}" if event in ("note", "error") else text
+        return _label(escape_controls(super().format(record)), getattr(record, "event", ""))
 
 
 class _JsonFormatter(logging.Formatter):
@@ -223,6 +256,20 @@ class _JsonFormatter(logging.Formatter):
 class _FileFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         return escape_controls(super().format(record))
+
+
+def _label(text: str, event: str) -> str:
+    return f"{event}: {text}" if event in ("note", "error") else text
+
+
+def _is_stderr_redirected_apart() -> bool:
+    """Whether stderr is neither a terminal nor the file or pipe of stdout."""
+    try:
+        output, errors = (os.fstat(stream.fileno()) for stream in (sys.stdout, sys.stderr))
+    except OSError:  # a caller has replaced a stream by one without a file
+        return sys.stderr is not sys.stdout
+    is_joined = os.path.samestat(output, errors) and output.st_ino != 0  # Windows can't identify pipes
+    return not (is_joined or sys.stderr.isatty())
 
 
 def _stderr_handlers() -> list[logging.Handler]:

@@ -142,13 +142,14 @@ def command(
 def _print_summary(results: list[Result], jobs: int, skipped: list[SkippedPath], as_json: bool) -> None:
     rows = list(_summary_rows(results))
     colours = [_COLOURS[status] for status, *_ in rows]
-    terminal.table(("status", "source", "frames", "seconds", "remarks"), rows, colours, err=True)
+    printer = terminal.Results(as_json)
+    printer.table(("status", "source", "frames", "seconds", "remarks"), rows, colours)
     counts = Counter[str](result.status for result in results)
     totals = {status: counts[status] for status in _COLOURS}
     unfinished = jobs - len(results)
     words = [f"{count} {status}" for status, count in totals.items()]
     words += [f"{unfinished} not finished"] if unfinished else []
-    terminal.say(f"{count_noun(jobs, 'source')}: {', '.join(words)}", "done")
+    printer.say(f"{count_noun(jobs, 'source')}: {', '.join(words)}", "done")
     if as_json:
         others = [{"path": str(item.path), "why": item.why} for item in skipped]
         summary = {**totals, "jobs": [result.as_json() for result in results], "passed_over": others}

@@ -98,35 +98,35 @@ def flicker(
     advice += ", or --quick" if settings.flow == "dis" else ", or --flow dis"
     with explain_out_of_memory(advice), show_progress("measuring") as progress:
         result = measure_flicker(source, styled, per_frame, settings, progress)
-    _print_flicker(result)
+    _print_flicker(result, terminal.Results(as_json))
     if report is not None:
         terminal.say(str(write_report(result, report)), "done")
     if as_json:
         click.echo(result.to_json())
 
 
-def _print_flicker(result: FlickerReport) -> None:
+def _print_flicker(result: FlickerReport, results: terminal.Results) -> None:
     from scenivid.evaluation.verdict import advise, describe_limit, list_findings
 
     for line in list_findings(result):
-        terminal.say(line, "verdict")
+        results.say(line, "verdict")
     measured = sorted(result.measured_rows.values(), key=lambda row: row.guard)
     table = replace(result, rows=tuple(measured)).table()
     rows = [(*cells, describe_limit(result, row.key)) for row, cells in zip(measured, table, strict=True)]
     titles = "metric", "source", "per-frame", "output", "better", "limit"
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
-    terminal.table(shown(titles), list(map(shown, rows)), err=True)
+    results.table(shown(titles), list(map(shown, rows)))
     if result.hotspots:
-        terminal.say(
+        results.say(
             "Each line below gives the affected share of the one worst patch. "
             "It can be high even in a stable result."
         )
     for name, hotspot in result.hotspots.items():
-        terminal.say(f"worst {name}: {hotspot.describe()}")
+        results.say(f"worst {name}: {hotspot.describe()}")
     if advice := advise(result):
-        terminal.say(advice)
+        results.say(advice)
     if result.quick:
-        terminal.say(
+        results.say(
             f"measured {result.pairs} of {result.frames - 1} pairs of frames; omit --quick for all metrics"
         )
     else:
@@ -171,7 +171,7 @@ def images(generated: Path, style: Path, content: Path, device: str, as_json: bo
     advice = "close other programs, or use smaller images or --device cpu"
     with explain_out_of_memory(advice), show_progress("measuring", "images") as progress:
         result = evaluate_images(generated, style, content, ImagesSettings(device=device), progress)
-    terminal.table(("metric", "generated", "content", "better"), result.table(), err=True)
+    terminal.Results(as_json).table(("metric", "generated", "content", "better"), result.table())
     for warning in result.warnings:
         terminal.say(warning)
     if as_json:

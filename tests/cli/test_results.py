@@ -1,0 +1,76 @@
+"""A command's findings go to stdout, and stay on stderr for the scripts that read them there."""
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+from small_runs import make_clip
+
+from scenivid.cli import main
+
+FLICKER = "eval flicker in/a.mkv in/a.mkv --quick"
+BATCH = "batch in out --style none"
+FINDINGS = {FLICKER: ("stable", "E_warp", "omit --quick"), BATCH: ("remarks", "1 source: 1 done")}
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    (tmp_path / "in").mkdir()
+    make_clip(tmp_path / "in" / "a.mkv")
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def run(capfd):
+    def run(command):
+        with pytest.raises(SystemExit) as stopped:
+            main(command.split())
+        assert stopped.value.code == 0
+        return capfd.readouterr()
+
+    return run
+
+
+def run_process(command, stdout, stderr):
+    words = [sys.executable, "-m", "scenivid", *command.split()]
+    return subprocess.run(words, stdout=stdout, stderr=stderr, text=True, check=False)
+
+
+@pytest.mark.parametrize("command", FINDINGS)
+def test_separate_files_both_get_the_findings(run, command):
+    out, err = run(command)
+    assert all(finding in out for finding in FINDINGS[command])
+    assert out in err and out != err
+
+
+@pytest.mark.parametrize("command", FINDINGS)
+def test_json_is_alone_on_stdout(run, command):
+    out, err = run(f"{command} --json")
+    assert json.loads(out) and all(finding in err for finding in FINDINGS[command])
+
+
+def test_json_progress_and_quiet_keep_stdout_empty(run):
+    out, err = run(f"{BATCH} --progress json")
+    assert not out and json.loads(err.splitlines()[-1])["event"] == "done"
+    assert run(f"{BATCH} --quiet") == ("", "")
+
+
+def test_joined_streams_get_the_findings_once():
+    assert run_process(FLICKER, subprocess.PIPE, subprocess.STDOUT).stdout.count("omit --quick") == 1
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows reports a closed pipe as an invalid argument")
+def test_a_closed_pipe_has_its_own_exit_status():
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "wb") as pipe:
+        assert run_process(BATCH, pipe, subprocess.DEVNULL).returncode == 141
+
+
+def test_a_terminal_gets_no_copy_but_the_log_file_does(run, monkeypatch, tmp_path):
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    out, err = run(f"{BATCH} --log-file log.txt")
+    assert "1 source: 1 done" in out and "1 source" not in err and "remarks" not in err
+    assert "1 source: 1 done" in (tmp_path / "log.txt").read_text()
