@@ -114,15 +114,10 @@ def list_readings(names: Sequence[str]) -> Readings:
     if any(image.date for image in images):
         orders["time"] = sorted(images, key=_time_key)
     orders["name"] = images
-    if (index := _find_counter(usual) if running is None else running) is not None:
-        if running is None:
-            counted = sorted(images, key=lambda image: image.numbers[index : index + 1])
-        else:
-            counted = sorted(images, key=_number_key) if has_times else images
-        orders["counter"] = counted
-        counters = ["".join(_DIGITS.findall(image.rest)[index : index + 1]) or "0" for image in counted]
-        if start := find_wrap(counters):
-            orders["wrapped"] = counted[start:] + counted[:start]
+    if running is not None:
+        orders |= _read_counter(sorted(images, key=_number_key) if has_times else images, running)
+    elif (last := _find_counter(usual)) is not None:
+        orders |= _read_counter(sorted(images, key=lambda image: image.numbers[last : last + 1]), last)
     varying = [column for column in _columns(usual) if len({*column}) > 1]
     if running is not None or (not has_times and len(usual) == len(images) and _counts_last(varying)):
         orders = {"counter": orders["counter"]} | orders
@@ -225,6 +220,13 @@ def _find_counter(images: Sequence[ImageName]) -> int | None:
     counts = {index: len({*column}) for index, column in enumerate(_columns(images))}
     last = max((index for index, count in counts.items() if count > 1), default=None)
     return last if last is not None and counts[last] == len(images) else None
+
+
+def _read_counter(images: list[ImageName], index: int) -> dict[str, list[ImageName]]:
+    """The readings of images that are sorted by their number at `index`. A stray image may lack it."""
+    counters = ["".join(_DIGITS.findall(image.rest)[index : index + 1]) or "0" for image in images]
+    start = find_wrap(counters)
+    return {"counter": images} | ({"wrapped": images[start:] + images[:start]} if start else {})
 
 
 def _counts_last(columns: Sequence[tuple[int, ...]]) -> bool:
