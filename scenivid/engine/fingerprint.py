@@ -17,7 +17,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
 
-DRAWING_VERSION = 12
+DRAWING_VERSION = 13
 """Raise this when a feature's drawing or saved state changes, and enter the feature in `segments.upgrade`."""
 _IGNORED_SETTINGS = frozenset(
     (

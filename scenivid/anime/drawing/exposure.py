@@ -243,7 +243,7 @@ def meter(
     daylight = ramp(gain * mean, *_DAYLIGHT)
     sunlight = correction * daylight * ramp(_soft_maximum(luma, weights), *_DUSK)
     levels = meter_levels(
-        rgb_luma(_apply_gains((red, green, blue), gain, (1.0,) * 3)), weights, daylight, sunlight
+        rgb_luma(_apply_gains((red, green, blue), gain, (1.0,) * 3)), weights, daylight, sunlight, mean
     ).weaken(float(automatic))
     light = Light(
         gain=gain,

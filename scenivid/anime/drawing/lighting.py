@@ -9,7 +9,7 @@ from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.tone import Levels
 from scenivid.imaging.fields import Field, coarse_blur, dilate, erode, shrink
-from scenivid.imaging.pointwise import clip, falloff, lerp, maximum, pointwise, sqrt, square
+from scenivid.imaging.pointwise import clip, falloff, lerp, maximum, minimum, pointwise, sqrt, square
 from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.windows import FieldWindow
 
@@ -38,7 +38,7 @@ _SUNLIGHT = Tint(blue=-0.024, red=0.014)
 _SKYLIGHT = Tint(blue=0.042, red=-0.018)
 """Greys of the background and the shade of its whites, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
-_BLUER_BLACK = 1.6
+_BLUER_BLACK = 2.6
 """Black, for each unit of luma that it gains, and the factor on that in the background."""
 _SKIN_BLACK = Tint(blue=-0.6, red=0.9)
 """The same on skin, whose deep shade would otherwise turn grey."""
@@ -48,28 +48,32 @@ _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.22, skin=0.0, hair=0.3)
+_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.22, skin=0.0)
 """Lift of the midtones in daylight, so that cels stand out."""
-_WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
-"""Further lift of pale clothes and fur, which are filmed grey and painted white."""
+_WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.3, skin=0.0)
+"""Further lift of pale clothes and fur, which are filmed grey and painted white. Their shadows get none."""
 _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
 _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.55, cel=0.3, skin=0.0, hair=0.0)
-"""Relative gain of saturation. Warm and vivid colours gain less."""
-_WARM_SATURATION = 0.2
+_SATURATION = ByLayer(plain=0.25, background=1.1, cel=0.7, skin=0.0, hair=0.0)
+"""Relative gain of saturation. Vivid colours gain less."""
+_GREY_SATURATION = 0.4
+"""The share of that gain which greys and whites get, or a faint cast would tint them."""
+_WARM_SATURATION = ByLayer(plain=0.2, background=0.4, cel=0.3)
+"""The share of that gain which warm colours get, since they may be skin that no matte has found."""
 _WHITER = 1.25
 """Relative loss of saturation of cool whites, such as snow and fog, which the colour grade tints cyan."""
 _LIMIT = ByLayer(plain=0.45, background=0.38, cel=0.8)
 _GREEN_LIMIT = ByLayer(plain=0.28, background=0.23, cel=0.4)
-"""The magnitude that a hue approaches, and the same for green and cyan, which would look fluorescent."""
+"""The magnitude beyond which a hue gains little, and the same for green and cyan, which would look
+fluorescent. A filmed colour is never limited."""
 _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.07, cel=0.07, skin=0.035, hair=0.045)
-"""Luma that black gains in daylight, so that lines show on it. At night, the background gains half."""
+_AMBIENT = ByLayer(plain=0.08, background=0.03, cel=0.06, skin=0.035, hair=0.035)
+"""Luma that black gains, so that lines show on it. At night, only the background gains it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
 _TOE = 0.09
@@ -81,6 +85,10 @@ _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
 _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
+_MIDTONES = (0.15, 0.5)
+"""Luma over which `_LIFT` begins, so that black clothes and hair stay black."""
+_UNSHADED = (0.15, 0.0)
+"""The lightness taken by a shadow over which `_WHITES_LIFT` begins."""
 _PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
 _LIGHT_SKIN = (0.42, 0.66)
@@ -105,7 +113,7 @@ _GREENISH = (0.1, 0.6)
 """Cosine of the angle to green over which `_GREEN_LIMIT` begins."""
 _NEUTRAL = 0.04
 _GREYISH = 0.1
-_VIVID = 0.3
+_VIVID = 0.35
 """Saturations at which a colour is half of each."""
 
 
@@ -162,16 +170,14 @@ def _design(
     shade = scenery * smoothstep(relative, *_SHADED)
 
     whites = greyness * ramp(luma, *_PALE)
-    by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites
+    lit_whites = whites * ramp(shadow, *_UNSHADED)
+    by_day = _LIFT.at(layers) * ramp(luma, *_MIDTONES) + _WHITES_LIFT.at(layers) * lit_whites
     paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
     on_skin = layers.skin * _SKIN_LIFT * ramp(paint, *_LIGHT_SKIN)
     lift = light.daylight * (by_day + on_skin)
     feature = ramp(surroundings - luma, *_FEATURE_CONTRAST) * (1 - layers.hair)
     ambient = (
-        maximum(light.daylight, scenery / 2)
-        * _AMBIENT.at(layers)
-        * square(ramp(luma, *_DARK))
-        * (1 - feature)
+        maximum(light.daylight, scenery) * _AMBIENT.at(layers) * square(ramp(luma, *_DARK)) * (1 - feature)
     )
 
     foliage = ramp(hue.blue, *_YELLOWISH)
@@ -191,14 +197,16 @@ def _design(
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * ramp(luma, *_DARK_HAIR)),
         (_COMPLEXION, layers.skin * greyness * ramp(hue.red, *_REDDISH) * (1 - ramp(luma, *_DARK))),
     )
-    clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
+    clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION.at(layers), warmth)
+    clearer = clearer * lerp(1, _GREY_SATURATION, greyness) * falloff(saturation / _VIVID)
     clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (
         1 - layers.cel
     )
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
-    gain = gain * lerp(1, _limit(Hue(gain * hue.blue, gain * hue.red), layers), amount)
-    blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
-    red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)
+    gain = maximum(gain * _limit(Hue(gain * hue.blue, gain * hue.red), layers), minimum(gain, 1))
+    tinting = amount * light.colour * lerp(falloff(square(saturation / _VIVID)), 1, layers.skin)
+    blue = gain * hue.blue + tinting * sum(tint.blue * weight for tint, weight in tints)
+    red = gain * hue.red + tinting * sum(tint.red * weight for tint, weight in tints)
     return amount * lift, amount * ambient, Hue(blue, red)
 
 

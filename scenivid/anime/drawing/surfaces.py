@@ -45,8 +45,9 @@ _CONTOUR_SIGMA = 1.2
 _DRAWN = (0.0012, 0.012)
 """Coverage by ink over which a surface becomes flat. On a blank wall or sky, steps would be blotches."""
 _PALE = (1.03, 0.55)
-_PALE_FLATNESS = 0.2
-"""Lightness at which flatness is least and full, and that least: white on white often has no outline."""
+_PALE_FLATNESS = ByLayer(plain=0.2, background=0.2, cel=0.5, skin=1.0, hair=1.0)
+"""Lightness at which flatness is least and full, and that least. White on white often has no outline, and
+white fur or cloth has only its faint shading."""
 _COARSER = 0.6
 """How much more contrast the details of a texture need."""
 
@@ -123,7 +124,8 @@ def _lost_detail(image: Reduced, lit: Field, shade: Field) -> Field:
 
 @pointwise
 def _flatness(coverage: Field, lit: Field, lost: Field, texture: TextureMask, layers: Layers) -> Field:
-    outlined = ramp(coverage, *_DRAWN) * lerp(_PALE_FLATNESS, 1, ramp(lit, *_PALE))
+    outlined = lerp(ramp(coverage, *_DRAWN), 1, layers.cel)
+    shaded = lerp(_PALE_FLATNESS.at(layers), 1, ramp(lit, *_PALE))
     brushwork = _BRUSHWORK * (2 * texture.dense - texture.merging)
     detail = lost / square(_DETAIL.at(layers) * (1 + _COARSER * texture.merging))
-    return _FLATNESS.at(layers) * lerp(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)
+    return _FLATNESS.at(layers) * outlined * shaded * (1 - brushwork) * falloff(detail)

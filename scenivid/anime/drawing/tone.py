@@ -1,6 +1,6 @@
 """The tone of a drawing: its levels and its local contrast, which are set before the model runs.
 
-A painted background has clear midtones, open shade, and more contrast within each shape than a photograph.
+A painted background has clear midtones, deep blacks, and more contrast within each shape than a photograph.
 The levels are a line in the log odds of the luma, so black and white stay where they are and nothing clips:
 
     log odds′ = slope · log odds + offset
@@ -10,7 +10,7 @@ They apply to the whole frame, since a coarse matte would leave halos. `lighting
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from scenivid.anime.drawing.colours import HUE_FLARE, rgb_luma
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, shrink, split
@@ -26,17 +26,24 @@ from scenivid.imaging.pointwise import (
     squared_slope,
     stack,
 )
+from scenivid.imaging.ramps import ramp
 
 _MIDDLE = 0.35
 _APPROACH = 0.75
 """The mean log odds of a painting, and the share of the way there that a shot goes. The rest is its mood."""
-_SPREAD = 1.15
+_SPREAD = 1.35
 """The standard deviation of a painting's log odds."""
-_SLOPE = (0.92, 1.7)
+_SLOPE = (1.1, 1.7)
 _SHIFT = (-0.3, 0.85)
 """Limits of the slope, and of the change of the mean. Beyond them, dusk would become day, and snow grey."""
 _OPEN_SHADE = 0.9
-"""The gain of the darkest tones in sunlight. It falls quickly, and leaves the highlights alone."""
+"""The gain of the darkest tones where they fill a frame by day. It falls quickly towards the midtones."""
+_BLACK = 0.12
+"""The luma of filmed black. In a lit frame, that gain keeps it there, so it is neither milky nor crushed."""
+_DEEPEST_SHADE = -0.6
+"""The least gain. A lower one would merge the darkest tones."""
+_LIT = (0.2, 0.36)
+"""The filmed mean luma over which a dim frame becomes a lit one."""
 _TOE = 0.03
 """Luma below which the levels fade, so that the noise in black isn't raised."""
 _BUSY = 0.09
@@ -87,12 +94,13 @@ class Levels:
         return luma
 
 
-def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) -> Levels:
+def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field, filmed: Field) -> Levels:
     """Meter the exposed luma at quarter resolution.
 
     Args:
         daylight: the share of the slope's change that applies; 0 at night.
         sunlight: the same for the change of the mean; 0 at dusk too.
+        filmed: the mean luma before the exposure.
     """
     total = image_mean(weights)
     odds = _log_odds(luma)
@@ -102,7 +110,8 @@ def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) 
     shift = sunlight * clip(_APPROACH * (_MIDDLE - mean), *_SHIFT)
     contrast = image_mean(_weigh_contrast(luma, coarse_blur(luma, _SHAPE_SIGMAS[1]), weights)) / total
     boost = lerp(_BOOST[1], _BOOST[0], clip(contrast / _BUSY))
-    return Levels(slope, mean + shift - slope * mean, boost, _OPEN_SHADE * sunlight)
+    levels = Levels(slope, mean + shift - slope * mean, boost, 0 * slope)
+    return replace(levels, shade=lerp(_OPEN_SHADE * sunlight, _keep_black(levels), ramp(filmed, *_LIT)))
 
 
 def set_levels(rgb: Field, levels: Levels) -> Field:
@@ -126,6 +135,13 @@ def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
     narrow, wide = (gaussian_filter(level, sigma) for sigma in _FINE_SIGMAS)
     fine = _find_fine_detail(narrow, wide, texture)
     return _retone(luma, tuple(split(rgb)), level, detail, fine)
+
+
+def _keep_black(levels: Levels) -> Field:
+    """The `Levels.shade` with which levels that have none leave `_BLACK` unchanged."""
+    black = _BLACK + 0 * levels.slope
+    plain, opened = levels.apply(black), replace(levels, shade=levels.shade + 1).apply(black)
+    return clip((black - plain) / (opened - plain), _DEEPEST_SHADE, _OPEN_SHADE)
 
 
 def _log_odds(luma: Field) -> Field:

@@ -40,8 +40,8 @@ CONVERTED_TO = "converted_to"
 """The resolved setting of a run whose stages get converted frames as planes."""
 _UNCHANGED_SINCE = {
     "cels": 8,
-    "flats": 9,
-    "faces": 12,
+    "flats": 13,
+    "faces": 13,
     "only": 7,
     "onnx": 6,
     "sky": 12,

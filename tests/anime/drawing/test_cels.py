@@ -168,3 +168,19 @@ def test_a_batch_of_tensors_is_drawn_like_its_arrays():
     arguments = images, mattes, images[:, 1:2]
     difference = np.abs(layered(*map(torch.from_numpy, arguments)).numpy() - list(map(layered, *arguments)))
     assert difference.mean() < 1e-4 and np.quantile(difference, 0.999) < 0.01
+
+
+def cloth(luma):
+    """A cel of this luma with one line, in a lit frame."""
+    image = np.float32([*[np.where(X < 128, luma, 0.7)] * 3, stroke(X - 40)])
+    return layered(image, matte_of(X < 128))[:, 64]
+
+
+def test_black_cloth_is_dark_but_leaves_room_for_its_lines():
+    _, green, _, line = cloth(0.04 + 0 * X)
+    assert 0.06 < green[20] < 0.12 and line[38:43].max() > 0.7
+
+
+def test_a_faint_fold_of_white_cloth_keeps_its_contrast():
+    green = cloth(0.86 - 0.05 * np.exp(-np.square((X - 85) / 8)))[1]
+    assert green[62] - green[85] > 0.04

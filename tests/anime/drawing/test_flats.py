@@ -31,7 +31,8 @@ def flat(image, amount=1.0):
 
 
 def still_video(images, amount=1.0):
-    options, light, last = DrawingOptions(amount), meter(images[0][:3].clip(0, 1)).light, None
+    options, last = DrawingOptions(amount), None
+    light = meter(images[0][:3].clip(0, 1), automatic=False).light  # the images have no levels to undo
     for image in images:
         frame = analyse(Drawing.from_rgb(image), light, options)
         if last:

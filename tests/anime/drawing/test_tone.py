@@ -100,11 +100,24 @@ def test_the_levels_are_undone_on_dark_skin():
     assert light_patch(lifted, -0.08, 0.1, skin=1.0)[0] == pytest.approx(0.28, abs=0.025)
 
 
-def test_only_the_extremes_of_colour_are_capped():
+def test_muted_colours_gain_saturation_and_vivid_ones_keep_theirs():
     neon_grass, pale_grass, red_sign, snow = (
         light_patch(*colour)[1]
         for colour in ((0.6, -0.35, -0.25), (0.6, -0.08, -0.04), (0.5, -0.1, 0.4), (0.9, 0.03, -0.03))
     )
-    assert neon_grass < 0.26 and red_sign > 0.3
+    assert neon_grass == pytest.approx(np.hypot(0.35, 0.25), rel=0.03)
+    assert red_sign == pytest.approx(np.hypot(0.1, 0.4), rel=0.07)
     assert pale_grass > np.hypot(0.08, 0.04)
     assert snow < 0.035
+
+
+def test_black_stays_black_in_a_lit_scene():
+    levels = meter(foliage(0.4, 0.15)).light.levels
+    black, midtone = (levels.apply(np.float32(luma)).item() for luma in (0.1, 0.4))
+    assert black == pytest.approx(0.1, abs=0.02) and midtone > 0.45
+
+
+def test_a_dim_room_keeps_its_open_shade():
+    room = foliage(0.17, 0.08)
+    room[:, 20:40, 20:60] = 0.9
+    assert toned(room)[:, 60:].mean() > 1.2 * room[:, 60:].mean()
