@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -12,7 +12,7 @@ from torch.nn import functional
 
 from scenivid.machine.transfers import download, record_event, upload
 from scenivid.perception.segmenter import Image, read_weights
-from scenivid.perception.segmenter_network import segment
+from scenivid.perception.segmenter_network import SegmenterOperations, segment
 from scenivid.pixels import to_signed
 
 
@@ -51,26 +51,24 @@ class TensorOperations:
         return torch.linspace(-1, 1, h, device=x.device)[:, None].expand(n, 1, h, w)
 
 
-class CudaSegmenter(TensorOperations):
-    """A `Segmenter` of more than two classes that runs in float32 on the caller's CUDA stream.
+class CudaNetwork(TensorOperations):
+    """Exported weights that run in float32 on the caller's CUDA stream.
 
     Raises:
         CheckpointError: the weights are missing or damaged.
     """
 
-    def __init__(self, weights: Path, device: torch.device) -> None:
-        self._device = device
+    def __init__(self, weights: Path, device: torch.device | str) -> None:
+        self._device = torch.device(device)
         arrays = read_weights(weights)
         self._weights = {name: torch.from_numpy(array).to(device) for name, array in arrays.items()}
 
     @torch.inference_mode()
-    def __call__(self, rgb: Image) -> Image:
-        """Map sRGB in 0..1, [h, w, 3], to probabilities, [K, h/2, w/2]. Both are on the host."""
-        image = upload(torch.from_numpy(rgb), self._device).permute(2, 0, 1)[None].contiguous()
-        logits, _, _ = segment(self, to_signed(image.clamp(0, 1)))
-        probabilities = download(log_probabilities(logits)[0].permute(2, 0, 1).exp())
+    def run(self, layers: Callable[[SegmenterOperations, Tensor], Tensor], image: Image) -> Image:
+        """Apply `layers` to `image` as a batch of one. The image and the result are on the host."""
+        result = download(layers(self, upload(torch.from_numpy(image), self._device)[None])[0])
         record_event(self._device).synchronize()
-        return np.asarray(probabilities.numpy())
+        return np.asarray(result.numpy())
 
     def convolve(self, name: str, x: Tensor, stride: int = 1) -> Tensor:
         weight, bias = self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
@@ -78,8 +76,21 @@ class CudaSegmenter(TensorOperations):
         return functional.conv2d(x, weight, bias, stride, weight.shape[2] // 2, groups=groups)
 
 
+class CudaSegmenter(CudaNetwork):
+    """A `Segmenter` of more than two classes on a GPU."""
+
+    def __call__(self, rgb: Image) -> Image:
+        """Map sRGB in 0..1, [h, w, 3], to probabilities, [K, h/2, w/2]."""
+        return self.run(_classify, rgb)
+
+
 def log_probabilities(logits: Tensor) -> Tensor:
     """Return log-probabilities of K classes, [N, H, W, K], from logits without class 0, [N, K - 1, H, W]."""
     # With a plane for each class, the softmax is vectorized over the pixels.
     planes = functional.pad(logits.contiguous().float(), (0, 0, 0, 0, 1, 0))
     return planes.log_softmax(1).permute(0, 2, 3, 1)
+
+
+def _classify(op: SegmenterOperations, rgb: Tensor) -> Tensor:
+    logits, _, _ = segment(op, to_signed(rgb.permute(0, 3, 1, 2).contiguous().clamp(0, 1)))
+    return log_probabilities(logits).permute(0, 3, 1, 2).exp()
