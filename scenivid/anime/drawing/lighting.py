@@ -59,7 +59,7 @@ _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 _SATURATION = ByLayer(plain=0.25, background=1.1, cel=0.7, skin=0.0, hair=0.0)
 """Relative gain of saturation. Vivid colours gain less."""
 _GREY_SATURATION = 0.4
-"""The share of that gain which greys and whites get, or a faint cast would tint them."""
+"""The share of that gain which greys and pale cels get, or a faint cast would tint them."""
 _WARM_SATURATION = ByLayer(plain=0.2, background=0.4, cel=0.3)
 """The share of that gain which warm colours get, since they may be skin that no matte has found."""
 _WHITER = 1.25
@@ -198,7 +198,8 @@ def _design(
         (_COMPLEXION, layers.skin * greyness * ramp(hue.red, *_REDDISH) * (1 - ramp(luma, *_DARK))),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION.at(layers), warmth)
-    clearer = clearer * lerp(1, _GREY_SATURATION, greyness) * falloff(saturation / _VIVID)
+    is_neutral = maximum(greyness, layers.cel * ramp(luma, *_PALE))
+    clearer = clearer * lerp(1, _GREY_SATURATION, is_neutral) * falloff(saturation / _VIVID)
     clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (
         1 - layers.cel
     )
