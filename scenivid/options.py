@@ -279,6 +279,9 @@ class SettingsFields:
     order: str = option("auto", "Input", choices=ORDERS, used_in=LIVE,
         help="Order of an image sequence: by name, by the time or the counter in the names, or by a counter"
              " that wraps from 9999 to 0001. If these disagree, auto compares the images.")
+    captions: str | None = option(None, "Style", choices=("keep", "stylize"),
+        used_in=STYLE_FILES | LIVE, affects_analysis=False,
+        help="keep shows burnt-in captions and logos as they were filmed. [default: from the style]")
 # fmt: on
 
 

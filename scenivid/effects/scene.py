@@ -23,7 +23,7 @@ from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.placement import place
-from scenivid.imaging.planes import Plane
+from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.tensors import array_module
 from scenivid.motion.consistency import working_size
@@ -70,6 +70,8 @@ class Scene:
     """In a gradual transition, how fast layers must replace what they have decided for the shot."""
     cast: Cast | None = None
     """The people, if faces are drawn and their models are installed."""
+    overlays: Grey | None = None
+    """The opacity of the source's captions and logos, 0..255 at any size, if the plan has `overlays`."""
     optional: frozenset[str] = frozenset()
     """As in `Effects`."""
 

@@ -208,7 +208,7 @@ def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None
 
 
 def _supported_settings(request: Request) -> RunSettings:
-    """Turn off the layers of `scene`, with a note, if OpenVINO is missing, as on Windows on ARM."""
+    """Turn off the layers and the kept captions of `scene` if OpenVINO is missing, as on Windows on ARM."""
     settings = request.settings
     if settings.model.style != SCENE_STYLE or settings.layers != "on":
         return settings
@@ -218,7 +218,7 @@ def _supported_settings(request: Request) -> RunSettings:
         require_openvino("separating people from the background")
     except DependencyError as error:
         request.notes.append(f"{SCENE_STYLE} is drawn with --layers off, because {error}")
-        return replace(settings, layers="off")
+        return replace(settings, layers="off", captions="stylize")
     return settings
 
 
@@ -232,7 +232,8 @@ def _backend(
     backend = TensorBackend(plan.format, shots, torch.device(request.device), plan.batch, models.tile)
     if backend.device.type == "cpu":
         return backend, None
-    backend.output_layout = None if plan.effects or plan.colour_memory else request.output_layout
+    needs_rgb = plan.effects or plan.colour_memory or plan.keeps_captions
+    backend.output_layout = None if needs_rgb else request.output_layout
     may_tile = request.settings.tile == "auto" and models.stylizer.native_tile is None
     tiles = smaller_tiles(models.tile or max(plan.format.inference_size)) if may_tile else []
     return backend, MemoryFallback(backend, plan.serial, tiles, request.notes)

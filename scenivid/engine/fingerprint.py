@@ -71,6 +71,7 @@ class Fingerprint:
         values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
         values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
+        values["captions"] = "keep" if settings.captions == "keep" else None
         values["mask"] = effects.mask and stat_digest(effects.mask)
         inputs = filter(None, (source, settings.prestylized, effects.mask))
         if not any(path.is_dir() or is_pattern(path) for path in inputs):

@@ -35,6 +35,10 @@ def identify_models(
         from scenivid.perception import sky
 
         files["sky-segmenter"] = sky.WEIGHTS
+    if settings.captions == "keep":
+        from scenivid.perception import overlays
+
+        files["overlay-matte"] = overlays.WEIGHTS
     has_faces = resolved.get("face_models") == "loaded"
     if has_matte or has_faces:
         from scenivid.perception import people_parser

@@ -79,6 +79,8 @@ class Plan:
     """Whether effects need flow between consecutive frames that `motion` doesn't provide."""
     matte: bool = False
     """Whether each frame gets a matte of its subjects."""
+    keeps_captions: bool = False
+    """Whether the source shows through the matte of the overlays."""
     upscaled_size: tuple[int, int] | None = None
     """Height and width to which small frames are upscaled for the model."""
     bands: Bands | None = None
@@ -106,6 +108,11 @@ class Plan:
     def workers(self) -> int:
         """As in `Stage`. A GPU needs only one."""
         return 1 if self.tensors else self.threads.workers
+
+    @property
+    def overlays(self) -> bool:
+        """Whether each frame gets a matte of its captions and logos."""
+        return self.keeps_captions or self.schedule.kind == "inbetweens"
 
     @property
     def layered(self) -> bool:
@@ -229,10 +236,11 @@ class _Planner:
             effort = Effort.ROUGH
         matte = plan.effects.only is not None or plan.layered
         follows_motion = plan.effects.follow_motion or matte
-        steps = follows_motion and (plan.flow == "none" or interpolates)
+        keeps_captions = self.settings.captions == "keep"
+        steps = (follows_motion or keeps_captions) and (plan.flow == "none" or interpolates)
         if follows_motion:
             self.reasons["flow for effects"] = "DIS between all frames" if steps else "that of deflickering"
-        return replace(plan, effort=effort, matte=matte, step_motion=steps)
+        return replace(plan, effort=effort, matte=matte, step_motion=steps, keeps_captions=keeps_captions)
 
     def choose_threads(self, plan: Plan) -> Plan:
         cores = self.device.cores

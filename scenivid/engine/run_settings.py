@@ -77,6 +77,7 @@ class RunSettings:
     keep_face: tuple[str, ...] | None
     character: tuple[str, ...] | None
     face_recognition: str
+    captions: str | None
 
     # ONNX models
     onnx: OnnxOptions

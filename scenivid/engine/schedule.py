@@ -12,7 +12,7 @@ from scenivid.stages.analyse.stage import Schedule
 _BUSY_CORES = 8
 """Cores that a run with inbetweens keeps busy without `Schedule.matches_ahead`."""
 _DRAWING_RATES = {
-    "standard": DrawingRates(calm_hz=7.4),
+    "standard": DrawingRates(calm_hz=7.4, busy_hz=11.9, is_careful=True),
     "draft": DrawingRates(calm_hz=5.5, busy_hz=9.5),
 }
 """For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""

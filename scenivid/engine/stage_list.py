@@ -11,7 +11,8 @@ from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
-from scenivid.perception import people_parser
+from scenivid.perception import overlays, people_parser
+from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
@@ -23,6 +24,7 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.pipeline import Stage, check_order
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
@@ -78,10 +80,12 @@ def list_stages(
         stages.append(RememberColour(backend, plan.colour_memory))
     if composite is not None:
         stages.append(composite)
-    if plan.schedule.kind == "twos":
-        stages.append(FillGaps("hold", hold_drawing, workers))
     if plan.schedule.kind == "inbetweens":
         stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
+    if plan.keeps_captions:
+        stages.append(KeepCaptions(backend, workers))
+    if plan.schedule.kind == "twos":  # a held drawing holds its captions too
+        stages.append(FillGaps("hold", hold_drawing, workers))
     check_order(stages)
     return stages
 
@@ -99,8 +103,10 @@ def analysis_stages(
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
     schedule = plan.schedule if plan.consistency else None
     automatic = request.settings.auto_exposure == "on"
-    analyse = Analyse(backend, schedule, estimator, plan.effort, is_prestylized, plan.step_motion, workers)
-    stages: list[Stage] = [analyse]
+    reader = _content_reader(request, plan) if plan.overlays else None
+    stages: list[Stage] = [
+        Analyse(backend, schedule, estimator, plan.effort, is_prestylized, plan.step_motion, workers, reader)
+    ]
     if plan.matte:
         precise = request.settings.effects.only is not None
         # A held mistake would show the filmed pixels with `--only`. Anime faces are metered by `persons`.
@@ -117,6 +123,8 @@ def analysis_stages(
                 marks_faces=plan.layered and plan.effects.faces > 0,
             )
         )
+    if reader:
+        stages.append(FindOverlays(reader, workers))
     if persons:
         stages.append(persons)
     if plan.drawing:
@@ -200,6 +208,13 @@ def composite_stage(
 def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
     """The people parser with which a run looks at heads."""
     return people_parser.people_parser(_parses_in_bf16(request, plan))
+
+
+def _content_reader(request: Request, plan: Plan) -> ContentReader:
+    if _is_on_cuda(request, plan):
+        return ContentReader(plan.format.size, overlays.cuda_overlay_network(request.device))
+    parser = host_parser(request, plan) if plan.schedule.rates else None
+    return ContentReader(plan.format.size, overlays.overlay_network(), parser, request.pixel_aspect)
 
 
 def _is_on_cuda(request: Request, plan: Plan) -> bool:

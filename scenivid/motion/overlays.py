@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray
@@ -11,7 +9,6 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import box_blur, sobel_magnitude
 from scenivid.imaging.planes import Plane, cv
 from scenivid.motion.camera import Homography, in_pixels
-from scenivid.motion.sampler import FlowSampler
 
 Mask = NDArray[np.uint8]
 _LEAST_PX = 0.2
@@ -52,19 +49,6 @@ def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
         return None
     how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     moved = cv.warpPerspective(before, matrix, (width, height), flags=how, borderMode=cv2.BORDER_REPLICATE)
-    return _find_overlays(now, before, moved, reach)
-
-
-def static_overlays_in_flow(now: Plane, before: Plane, flow: Plane) -> Mask | None:
-    """As `static_overlays`, for a flow of any size from `now` to `before`, [2, h, w]."""
-    reach = np.abs(flow).max((1, 2)) * now.shape[0] / flow.shape[1]
-    if reach.max() <= _LEAST_PX:
-        return None
-    return _find_overlays(now, before, FlowSampler(flow, now.shape).linear(before), reach)
-
-
-def _find_overlays(now: Plane, before: Plane, moved: Plane, reach: Iterable[float]) -> Mask | None:
-    """`moved` is `before` after the motion, and `reach` is its largest distance across and down."""
     difference = now - moved
     strength = sobel_magnitude(now)
     if_still = sobel_magnitude(now - before)

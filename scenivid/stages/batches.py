@@ -26,6 +26,7 @@ from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.formats import concatenate_clips
+from scenivid.stages.overlays.tracking import Overlays
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
 
 if TYPE_CHECKING:
@@ -55,6 +56,8 @@ class Batch:
     step_motion: Motion | None = None
     mattes: tuple[Matte, ...] = ()
     """The matte of each frame, on the host, if the run has `EstimateMatte`."""
+    overlays: tuple[Overlays | None, ...] = ()
+    """The same for its captions and logos, if the run has `FindOverlays`."""
     casts: tuple[Cast, ...] = ()
     """The same for the people, if it has `FollowPersons`."""
     stylized: Tensor | None = None

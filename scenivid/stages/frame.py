@@ -17,11 +17,13 @@ from scenivid.motion.handover import Handover
 from scenivid.motion.planes import FlowMatch
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
+from scenivid.stages.analyse.content import Content
 from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.colour_memory.light_response import RecentLight
+from scenivid.stages.overlays.tracking import Overlays
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
 
@@ -54,10 +56,14 @@ class Frame:
     """Optical flow to the previous frame, if effects need it and `motion` is absent, zero or spans frames."""
     mattes: tuple[Matte, ...] = ()
     """The frame's matte, if the run has `EstimateMatte`."""
+    overlays: tuple[Overlays | None, ...] = ()
+    """The same for its captions and logos, if the run has `FindOverlays`; None if it shows none."""
     casts: tuple[Cast, ...] = ()
     """The same for the people, if it has `FollowPersons`."""
     adjacent: FlowMatch | None = None
     """Its match in the previous frame, with `Schedule.matches_ahead`."""
+    content: Content | None = None
+    """What the networks have seen in it for `choice`, until `FindOverlays`."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()

@@ -30,9 +30,9 @@ _MAX_PENDING = 4
 
 _Function = Callable[[Any], Any]
 Product = (
-    Literal["analysis", "step motion", "matte", "persons", "light", "content"]
+    Literal["analysis", "step motion", "matte", "overlays", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
-    | Literal["result", "corrected", "composited", "gaps"]
+    | Literal["result", "corrected", "composited", "gaps", "captions"]
 )
 """What a stage adds to a part."""
 

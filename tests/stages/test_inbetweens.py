@@ -13,18 +13,23 @@ from shots_clip import check_resumed_and_split_runs, make_video
 from scenivid import StylizeSettings
 from scenivid.engine import session
 from scenivid.motion.dis import Dis, Effort
+from scenivid.perception.overlays import overlay_network
+from scenivid.perception.people_parser import SKIN
 from scenivid.pixels import Clip
+from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.stage import Analyse, Schedule
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.frame import Frame
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps
+from scenivid.stages.overlays.stage import FindOverlays
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 
 SIZE = 144, 256
-STANDARD = DrawingRates(calm_hz=7.4)
+HAND = (255, 150, 60)
+STANDARD = DrawingRates(calm_hz=7.4, busy_hz=11.9, is_careful=True)
 DRAFT = DrawingRates(calm_hz=7.4, busy_hz=23)
 
 
@@ -34,21 +39,37 @@ def pan(offsets, seed=0):
     return [scene[:, x : x + SIZE[1]].copy() for x in offsets]
 
 
-def with_ball(images):
-    return [cv2.circle(one, (20 + 35 * n, 70), 5, (255,) * 3, -1) for n, one in enumerate(images)]
+def with_ball(images, colour=(255, 255, 255)):
+    return [cv2.circle(one, (20 + 35 * n, 70), 5, colour, -1) for n, one in enumerate(images)]
+
+
+def with_shadow(images):
+    """A soft patch that jumps, so that the flow loses it."""
+    rows, columns = np.indices(SIZE)
+    patches = (np.exp(-np.square(np.hypot(columns - 20 - 35 * n, rows - 50) / 9)) for n in range(len(images)))
+    return [np.uint8(one * (1 - 0.7 * patch[..., None])) for one, patch in zip(images, patches, strict=True)]
+
+
+def find_skin(rgb):
+    """A people parser for which all that is red is a hand."""
+    classes = np.zeros((15, *rgb.shape[:2]), np.float32)
+    classes[SKIN] = rgb[..., 0] - rgb[..., 2] > 0.6
+    return classes
 
 
 def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None, rates=STANDARD):
     """Return D for each drawn frame and a dot for each inbetween, and the results. The style is a lookup."""
     backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker(lengths))
-    analyse = Analyse(backend, Schedule("inbetweens", rates=rates), Dis(), Effort.SHARP)
+    reader = ContentReader(SIZE, overlay_network(), find_skin)
+    analyse = Analyse(backend, Schedule("inbetweens", rates=rates), Dis(), Effort.SHARP, reader=reader)
+    find_overlays = FindOverlays(reader)
     fill = FillGaps("interpolate", partial(draw_inbetweens, Dis(Effort.SHARP)))
     pattern = ""
     done = []
     for number, pair in enumerate(zip(images, drawings or images, strict=True)):
         pts = (Fraction(number, rate_hz),)
         source, drawing = (Clip(one.transpose(2, 0, 1)[None].copy(), pts, (), alpha) for one in pair)
-        frame = analyse(Frame(source, number))
+        frame = find_overlays(analyse(Frame(source, number)))
         pattern += "." if frame.skipped else "D"
         done += fill(frame if frame.skipped else replace(frame, result=drawing))
     done += fill.flush()
@@ -63,7 +84,21 @@ def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None, rates=STAND
 def test_the_frame_rate_and_the_motion_decide_what_is_drawn(rate_hz, calm, busy):
     assert run(pan(range(6)), rate_hz=rate_hz)[0] == calm
     assert run(with_ball(pan(range(6))), rate_hz=rate_hz, rates=DRAFT)[0] == busy
-    assert run(with_ball(pan(range(6))), rate_hz=rate_hz)[0] == "DDDDDD"
+    assert run(with_ball(pan(range(6)), HAND), rate_hz=rate_hz)[0] == "DDDDDD"
+
+
+@pytest.mark.parametrize(
+    ("rate_hz", "pattern"), [(15, "DDDDDD"), (Fraction(24000, 1001), "D.D.D."), (30, "D.D.D.")]
+)
+def test_every_second_frame_of_busy_footage_is_an_inbetween(rate_hz, pattern):
+    assert run(with_shadow(pan(range(6))), rate_hz=rate_hz)[0] == pattern
+
+
+def test_busy_footage_is_drawn_where_its_caption_appears_changes_or_vanishes():
+    images = with_shadow(pan([0] * 7))
+    for image, text in zip(images, ["", "We leave", "We leave", "We leave", "at dawn", "", ""], strict=True):
+        cv2.putText(image, text, (60, 125), 0, 0.9, (255,) * 3, 2)
+    assert run(images, rate_hz=30)[0] == "DD.DDD."
 
 
 def test_inbetweens_follow_a_shaking_camera_up_to_the_edges():

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from math import inf
 
 import numpy as np
 
@@ -13,8 +12,10 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionFrame
-from scenivid.motion.sampler import ends_inside, warp_planes
+from scenivid.motion.sampler import FlowSampler, ends_inside, warp_planes
+from scenivid.perception.people_parser import FACE, SKIN
 from scenivid.stages.analyse import key_frames
+from scenivid.stages.analyse.content import Content
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, FramePair, FrameSelector
 
 _MAX_UNMATCHED = 0.15
@@ -28,9 +29,21 @@ _MAX_CHANGED_IN_WINDOW = 0.3
 _CHANGED = 0.5
 """The value from which a single such change makes any other run draw the frame."""
 _MAX_ENTERED = 0.02
-"""Share of a calm frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
+"""Share of a frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
 _EDGE_MARGIN = 2
 """Pixels of the flow by which such a change reaches beyond its cause."""
+_SKIN_MARGIN = 2
+"""Pixels of the flow by which the parser misses the blurred edge of a hand."""
+_WORD_WINDOW = (12, 5)
+"""The width and height of a short word. A frame is searched for new captions if as much has no match."""
+_OVERLAY = 0.8
+_SWITCHED = 24
+"""The probability from which a pixel belongs to an overlay, and the levels from which it has changed."""
+_MOST_MISALIGNED = 0.3
+"""Share of such pixels that an error of the flow changes on a sign."""
+_LETTER_WINDOW = (31, 21)
+_LEAST_SWITCHED = 0.04
+"""About two letters, in pixels of the overlays' matte, and the share of that which must change besides."""
 
 
 @dataclass(frozen=True)
@@ -39,8 +52,10 @@ class DrawingRates:
 
     calm_hz: float
     """While the optical flow explains the frames."""
-    busy_hz: float | None = None
-    """While it fails somewhere, for drafts. None draws every frame that the flow doesn't reproduce."""
+    busy_hz: float
+    """While it fails somewhere."""
+    is_careful: bool = False
+    """Whether a single small change makes a frame busy, and a fast hand, face or camera draws it."""
 
 
 class DrawingSelector(FrameSelector):
@@ -57,8 +72,11 @@ class DrawingSelector(FrameSelector):
             return None
         if pair.key_source is None or key_frames.unmatched_fraction(pair.match()) >= _MAX_UNMATCHED:
             return None
-        is_calm = self._is_calm(pair)
-        may_skip = is_calm or gap_s * (self._rates.busy_hz or inf) <= 1
+        is_fast = 1 - ends_inside(pair.match().flow).mean() > _MAX_ENTERED
+        if is_fast and self._rates.is_careful:
+            return None
+        is_calm = not is_fast and self._is_calm(pair)
+        may_skip = is_calm or (gap_s * self._rates.busy_hz <= 1 and not self._loses_content(pair))
         return replace(choice, is_calm=is_calm) if may_skip else None
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
@@ -66,19 +84,50 @@ class DrawingSelector(FrameSelector):
         return replace(super()._complete(pair, choice, key), changes=changes)
 
     def _is_calm(self, pair: FramePair) -> bool:
-        if 1 - ends_inside(pair.match().flow).mean() > _MAX_ENTERED:
+        if pair.is_transition:  # a handover needs several drawings
             return False
-        if key_frames.worst_unmatched(pair.match(), _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
+        if _fills_window(key_frames.find_unmatched(pair.match()), _WINDOW):
             return False
         pair.changes = changes = self._find_changes(pair)
-        if self._rates.busy_hz is None:
+        if self._rates.is_careful:
             return float(changes.max()) < _CHANGED
         return float(box_blur(changes, _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
+
+    def _loses_content(self, pair: FramePair) -> bool:
+        """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
+        now, key = pair.content, pair.key_content
+        if now is None or key is None:
+            return False
+        match = pair.match()
+        if _has_changed(key.overlays, now, key, match.flow):
+            return True
+        unmatched = key_frames.find_unmatched(match)
+        if self._rates.is_careful and _fills_window(unmatched, _WINDOW):
+            skin = resize(now.classes[SKIN] + now.classes[FACE], unmatched.shape)
+            if _fills_window(unmatched * cv.dilate(skin, square_kernel(_SKIN_MARGIN)), _WINDOW):
+                return True
+        return _fills_window(unmatched, _WORD_WINDOW) and _has_changed(now.overlays, now, key, match.flow)
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
         assert pair.key_source is not None
         warped = warp_planes(pair.match().flow, pair.key_source)
-        changes = find_plane_changes(pair.source, warped, sensitive=self._rates.busy_hz is None)
+        changes = find_plane_changes(pair.source, warped, sensitive=self._rates.is_careful)
         inside = cv.erode(ends_inside(pair.match().flow).view(np.uint8), square_kernel(_EDGE_MARGIN))
         return np.asarray(resize(changes, inside.shape) * inside)
+
+
+def _fills_window(unmatched: Plane, window: tuple[int, int]) -> bool:
+    return float(box_blur(unmatched, window).max()) >= _MAX_UNMATCHED_IN_WINDOW
+
+
+def _has_changed(overlays: Plane, now: Content, key: Content, flow: Plane) -> bool:
+    """Whether letters of either frame's `overlays` have neither stayed in place nor followed the flow."""
+    strokes = overlays > _OVERLAY
+    changed = strokes & (cv.absdiff(now.luma, key.luma) > _SWITCHED)
+    if not changed.any():
+        return False
+    warped = FlowSampler(flow, strokes.shape).linear(key.luma.astype(np.float32))
+    changed &= np.abs(now.luma - warped) > _SWITCHED
+    excess = changed - np.float32(_MOST_MISALIGNED) * strokes
+    return float(box_blur(excess, _LETTER_WINDOW).max()) > _LEAST_SWITCHED

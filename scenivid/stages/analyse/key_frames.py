@@ -19,6 +19,7 @@ from scenivid.motion.camera import Camera, fit_camera
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.overlays import Mask, static_overlays
 from scenivid.motion.planes import FlowMatch, MotionAnalyser, MotionFrame
+from scenivid.stages.analyse.content import Content
 
 MAX_INTERVAL = 4
 """Largest distance between key frames. More would save inference, but interpolate over longer motion."""
@@ -56,8 +57,6 @@ class FrameChoice:
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
     is_calm: bool = False
     """For an inbetween, whether the flow explains all of its source."""
-    luma: Plane | None = None
-    """The source at the inference size, in which inbetweens look for overlays."""
 
 
 @dataclass(eq=False)
@@ -72,6 +71,9 @@ class FramePair:
     match: Callable[[], FlowMatch]
     camera: Callable[[], Camera]
     """Both are estimated on their first call, which a worker makes if the decision doesn't need them."""
+    content: Content | None = None
+    key_content: Content | None = None
+    is_transition: bool = False
     changes: Plane | None = None
     """As in `FrameChoice`, if the decision has needed them."""
 
@@ -82,15 +84,23 @@ class FrameSelector(MotionAnalyser, ABC):
     _keeps_sources = False
     _distance = 0
     _time_s = Fraction(0)
+    _content: Content | None = None
     _source: Planes | None = None
-    """That of the last key frame; None after a required one, so that it needn't be saved."""
+    """Those of the last key frame. The source is None after a required one, so that neither must be saved."""
 
     def choose(
-        self, source: Planes, cut: bool, required: bool, time_s: Fraction, adjacent: FlowMatch | None = None
+        self,
+        source: Planes,
+        cut: bool,
+        required: bool,
+        time_s: Fraction,
+        adjacent: FlowMatch | None = None,
+        content: Content | None = None,
+        is_transition: bool = False,
     ) -> Callable[[], FrameChoice]:
         """Decide on the next frame. The returned function, which any thread may call, adds its motion."""
         current = replace(self._matcher.frame(source), source=source if self._keeps_sources else None)
-        choice = FrameChoice(current, True, luma=source.luma)
+        choice = FrameChoice(current, True)
         complete = partial(replace, choice)
         self._distance += 1
         if (key := self._last) is not None and not cut:
@@ -98,7 +108,16 @@ class FrameSelector(MotionAnalyser, ABC):
             match = cache(lambda: known or self._matcher.match(current, key))
             camera = cache(lambda: fit_camera(match().found, match().likeness))
             pair = FramePair(
-                source, self._source, self._distance, time_s, time_s - self._time_s, match, camera
+                source,
+                self._source,
+                self._distance,
+                time_s,
+                time_s - self._time_s,
+                match,
+                camera,
+                content,
+                self._content,
+                is_transition,
             )
             if not required and (skipped := self._skip(pair, replace(choice, key=False))):
                 return lambda: replace(skipped, match=match())
@@ -106,6 +125,7 @@ class FrameSelector(MotionAnalyser, ABC):
         self._last = current
         self._distance = 0
         self._time_s = time_s
+        self._content = content
         self._source = None if required else source
         return complete
 
@@ -165,17 +185,16 @@ def unmatched_fraction(match: FlowMatch) -> float:
     return float(np.mean(match.likeness < _MIN_LIKENESS))
 
 
-def worst_unmatched(match: FlowMatch, window: tuple[int, int]) -> float:
-    """The same in the worst window, without what has entered at the edges: the next key frame shows that."""
+def find_unmatched(match: FlowMatch) -> Plane:
+    """1 on those pixels, without what has entered at the edges: the next key frame shows that."""
     height, width = match.likeness.shape
     x = match.flow[0] + np.arange(width, dtype=np.float32)
     y = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
     inside = (x > 0) & (x < width - 1) & (y > 0) & (y < height - 1)
-    unmatched = ((match.likeness < _MIN_LIKENESS) & inside).astype(np.float32)
-    return float(np.max(box_blur(unmatched, window)))
+    return np.asarray((match.likeness < _MIN_LIKENESS) & inside, np.float32)
 
 
 def _can_interpolate(match: FlowMatch) -> bool:
     if unmatched_fraction(match) >= _MAX_UNMATCHED:
         return False
-    return worst_unmatched(match, _WINDOW) < _MAX_UNMATCHED_IN_WINDOW
+    return float(box_blur(find_unmatched(match), _WINDOW).max()) < _MAX_UNMATCHED_IN_WINDOW

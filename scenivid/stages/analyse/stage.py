@@ -12,6 +12,7 @@ from scenivid.imaging.planes import copy_state
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.drawings import DrawingRates, DrawingSelector
 from scenivid.stages.analyse.key_frames import FrameSelector, IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
@@ -51,12 +52,15 @@ class Analyse(Stage):
         is_prestylized: Callable[[Fraction], bool] | None = None,
         step_motion: bool = False,
         workers: int = 1,
+        reader: ContentReader | None = None,
     ) -> None:
         """Without a `schedule`, no flow is estimated for deflickering.
 
         `is_prestylized` is as in `IntervalSelector`, and `step_motion` asks for `Frame.step_motion`.
+        Without a `reader`, the choice of inbetweens disregards people and overlays.
         """
         self.workers = workers
+        self._reader = reader if schedule and schedule.rates else None
         self._step_motion = backend.motion_analyser(Dis(), effort) if step_motion else None
         self._backend, size = backend, backend.format.inference_size
         matches_ahead = schedule and schedule.matches_ahead and workers > 1
@@ -95,6 +99,8 @@ class Analyse(Stage):
         return lambda: replace(frame, adjacent=match())
 
     def _pair(self, part: Part) -> _Paired:
+        if self._reader and isinstance(part, Frame):
+            part = replace(part, content=self._reader.read(part.source))
         step_motion = self._defer(part, self._step_motion)
         motion = self._defer(part, self._motion)
         return with_state(part, self), motion, step_motion
@@ -108,7 +114,10 @@ class Analyse(Stage):
         if not isinstance(analyser, FrameSelector):
             return analyser.defer(part.planes, part.cut)
         required = part.segment.ends or (isinstance(analyser, DrawingSelector) and _needs_drawing(part))
-        return analyser.choose(part.planes, part.cut, required, part.source.pts[0], part.adjacent)
+        is_transition = bool(part.handover.light or part.handover.content)
+        return analyser.choose(
+            part.planes, part.cut, required, part.source.pts[0], part.adjacent, part.content, is_transition
+        )
 
     def _estimate(self, paired: _Paired) -> Part:
         part, estimate, step_motion = paired
@@ -120,9 +129,8 @@ class Analyse(Stage):
 
 
 def _needs_drawing(frame: Frame) -> bool:
-    """An inbetween would lack its alpha channel or its flash, and would slow down a handover."""
-    has_alpha = getattr(frame.source, "opacity", None) is not None
-    return has_alpha or bool(frame.handover.light or frame.handover.content or frame.handover.flash)
+    """An inbetween would lack its alpha channel or its flash."""
+    return getattr(frame.source, "opacity", None) is not None or frame.handover.flash
 
 
 def _state(analyser: Any) -> object:

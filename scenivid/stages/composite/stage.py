@@ -67,7 +67,7 @@ class Composite(PooledStage):
     name = "composite"
     provides = "composited"
     needs = ("result",)
-    uses = ("matte", "persons", "corrected")
+    uses = ("matte", "overlays", "persons", "corrected")
 
     def __init__(
         self,
@@ -184,6 +184,7 @@ class Composite(PooledStage):
                     number=batch.number + index,
                     motion=motions[index],
                     mattes=batch.mattes[index : index + 1],
+                    overlays=batch.overlays[index : index + 1],
                     casts=batch.casts[index : index + 1],
                     light=lights[index],
                     letterboxed=tuple(filter(None, [batch.letterboxed[index]])),
@@ -206,6 +207,7 @@ class Composite(PooledStage):
             cut = frame.cut or not self._started
             self._started = True
         result = self._open(styled)
+        (overlays,) = frame.overlays or (None,)
         scene = Scene(
             self._open(source) if self._reads_source else result,
             result,
@@ -221,6 +223,7 @@ class Composite(PooledStage):
             cast=frame.casts[0] if frame.casts else None,
             light=frame.light,
             handover=frame.handover,
+            overlays=overlays and overlays.opacity,
             optional=self._optional,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))

@@ -37,7 +37,6 @@ from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX, zero_noise
 from scenivid.motion.dis import Dis
-from scenivid.motion.overlays import static_overlays_in_flow
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside
 from scenivid.pixels import Clip, StoredClip
@@ -57,6 +56,8 @@ _INTACT = (0.8, 0.4)
 """Slope of the flow over which it changes from a tear to a deformation."""
 _TEAR_REACH = 6
 """Distance around a tear in which the flow is replaced."""
+_OVERLAY_MARGIN = 3
+"""How far the lines that a style draws around an overlay reach, in pixels of its matte."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -109,18 +110,25 @@ def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) 
 
 
 def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) -> Canvas:
-    assert frame.choice and frame.choice.luma is not None
-    assert previous.choice and previous.choice.luma is not None and previous.result is not None
+    assert previous.result is not None
     back = _flow_to_earlier(frame, later, position)
     out = _warp(Canvas.of(previous.result), back)
     if later is not None:
         _blend_later(out, later, back, position)
-    overlays = static_overlays_in_flow(frame.choice.luma, previous.choice.luma, back)
-    if overlays is not None:
-        band = RowBand.around(overlays, out.size[0])
+    if (fixed := _find_fixed(frame, back)) is not None:
+        band = RowBand.around(fixed, out.size[0])
         earlier = band.crop_canvas(Canvas.of(previous.result))  # keeping it would raise the peak of memory
-        band.crop_canvas(out).mix(earlier, band.crop(overlays) / np.float32(255))
+        band.crop_canvas(out).mix(earlier, band.crop(fixed))
     return out
+
+
+def _find_fixed(frame: Frame, back: Plane) -> Plane | None:
+    """Where the earlier drawing isn't warped: on overlays, and where the flow would put their copies."""
+    (overlays,) = frame.overlays or (None,)
+    if overlays is None or not overlays.fixed.any():
+        return None
+    fixed = cv.dilate(overlays.fixed, square_kernel(_OVERLAY_MARGIN)) / np.float32(255)
+    return mean3(np.maximum(fixed, FlowSampler(back, fixed.shape).linear(fixed)))
 
 
 def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> None:

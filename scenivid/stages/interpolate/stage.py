@@ -69,7 +69,7 @@ class FillGaps(_GapStage):
 
     provides = "gaps"
     needs = ("result",)
-    uses = ("corrected", "composited")
+    uses = ("overlays", "corrected", "composited")
 
     def __init__(self, name: str, render: GapRenderer, workers: int = 1) -> None:
         super().__init__(name, workers)

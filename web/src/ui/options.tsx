@@ -61,7 +61,7 @@ const HINTS: Record<string, Key> = {
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
 /** The style's own value is stored as null, so that the next style brings its own. */
-function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure">(
+function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure" | "captions">(
   name: Name,
   value: Options[Name],
 ): void {
@@ -416,6 +416,17 @@ function Advanced() {
             onChange={on => setEffect("auto_exposure", on ? "on" : "off")}
           >
             {t("auto_exposure")}
+          </Choice>
+        </Group>
+      )}
+      {supports("captions") && (
+        <Group label={t("captions")}>
+          <Choice
+            title={t("captions_about")}
+            checked={now.captions === "keep"}
+            onChange={on => setEffect("captions", on ? "keep" : "stylize")}
+          >
+            {t("captions_keep")}
           </Choice>
         </Group>
       )}

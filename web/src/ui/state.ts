@@ -32,7 +32,7 @@ export const DEFAULTS: Options = {
   hdr: null,
 };
 /** What null stands for, unless the style says otherwise. */
-const NEUTRAL = { ...ENGINE_DEFAULTS, sky: "keep", glow: 0, faces: "keep", ink: 0.3 } as const;
+const NEUTRAL = { ...ENGINE_DEFAULTS, sky: "keep", glow: 0, faces: "keep", captions: "stylize", ink: 0.3 } as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };

@@ -23,6 +23,7 @@ export interface StyleOptions {
   saturation: number | null;
   auto_exposure: "on" | "off" | null;
   face_recognition: "on" | "off" | null;
+  captions: "keep" | "stylize" | null;
 }
 
 /** Their initial values. Null leaves the value to the style. */
@@ -48,6 +49,7 @@ export const STYLE_OPTIONS = {
   saturation: null,
   auto_exposure: null,
   face_recognition: null,
+  captions: null,
 } satisfies StyleOptions;
 
 /** The engine's defaults, which apply unless the style says otherwise. */
@@ -73,6 +75,7 @@ export const ENGINE_DEFAULTS = {
   saturation: 1.0,
   auto_exposure: "on",
   face_recognition: "on",
+  captions: null,
 } as const;
 
 /** The ends of the sliders. */

@@ -1,0 +1,1 @@
+"""Finds burnt-in captions and logos, and keeps them as they were filmed."""

@@ -1,0 +1,104 @@
+"""The stages of the overlays. They run on the host for single frames and for CUDA batches."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.row_band import RowBand
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.analyse.content import Content, ContentReader
+from scenivid.stages.backend import Backend
+from scenivid.stages.formats import concatenate_clips, convert_format
+from scenivid.stages.frame import Frame, Part, with_state
+from scenivid.stages.overlays.cards import add_card
+from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
+from scenivid.stages.pipeline import Stage, Step
+
+
+@dataclass(eq=False)
+class FindOverlays(Stage):
+    """Give each frame its `Overlays`. A frame that is made from finished ones reuses the last result."""
+
+    reader: ContentReader
+    workers: int = 1
+    _state: OverlayTrack | None = None
+    name = "overlays"
+    provides = "overlays"
+    needs = ("analysis",)
+    uses = ("matte",)
+
+    def steps(self) -> list[Step]:
+        return [Step(self._detect), Step(self._track, ordered=True)]
+
+    def _detect(self, part: Part) -> tuple[Part, list[Content]]:
+        if not isinstance(part, Frame):  # the network runs when a frame is tracked, which saves memory
+            return part, [self.reader.read(part.source.part(i, i + 1)) for i in range(len(part.cuts))]
+        content = part.content or self.reader.read(part.source)
+        if not _is_carried(part):
+            _ = content.overlays
+        return replace(part, content=None), [content]
+
+    def _track(self, detected: tuple[Part, list[Content]]) -> Part:
+        part, contents = detected
+        if isinstance(part, Frame) and _is_carried(part):
+            assert self._state is not None and part.choice and part.choice.match
+            overlays = carry_overlays(self._state, contents[0].luma, part.choice.match.flow)
+            return replace(part, overlays=(overlays,))
+        motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
+        found = tuple(self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions))
+        return with_state(replace(part, overlays=found), self)
+
+    def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> Overlays | None:
+        before = None if part.cuts[index] else self._state
+        if before is not None and np.array_equal(before.luma, content.luma):
+            return before.overlays
+        flow = None if motion is None else np.moveaxis(motion.flow, 2, 0)
+        faces = part.mattes[index].faces if part.mattes else None
+        track = track_overlays(before, content.luma, content.overlays, flow, faces)
+        self._state = add_card(track, before, content.rgb)
+        return self._state.overlays
+
+
+@dataclass(eq=False)
+class KeepCaptions(Stage):
+    """Copy the source's pixels through the matte of the overlays, at the output size."""
+
+    backend: Backend[Any]
+    workers: int = 1
+    name = "captions"
+    provides = "captions"
+    needs = ("result", "overlays")
+    uses = ("corrected", "composited")
+
+    def __call__(self, part: Part) -> Part:
+        if part.result is None or not any(part.overlays):
+            return part
+        self.backend.wait(part)
+        frames: list[Any] = [
+            _copy_overlays(part.source.part(i, i + 1), part.result.part(i, i + 1), overlays)
+            for i, overlays in enumerate(part.overlays)
+        ]
+        return replace(part, result=concatenate_clips(frames))
+
+
+def _is_carried(frame: Frame) -> bool:
+    return frame.skipped and frame.step_motion is None
+
+
+def _copy_overlays(
+    source: Clip | StoredClip, result: Clip | StoredClip, overlays: Overlays | None
+) -> Clip | StoredClip:
+    if overlays is None or not overlays.opacity.any():
+        return result
+    if isinstance(result, StoredClip):  # mixing needs one colour matrix
+        source = convert_format(source, None, result.layout)
+    canvas = Canvas.of(result)
+    band = RowBand.around(overlays.opacity, canvas.size[0])
+    filmed, drawn = band.crop_canvas(Canvas.of(source)), band.crop_canvas(canvas)
+    drawn.mix(filmed, band.crop(overlays.opacity) / np.float32(255))
+    return canvas.as_clip(result)
