@@ -90,12 +90,17 @@ class DriftMeter:
         self._steps = max(_CHAIN_SPACING, round(rate_hz / self._stride))
 
     def choose_frames(self, length: int) -> set[int]:
-        """The frames for a quick run: all samples of a short video, or else evenly spread chains."""
+        """The frames for a quick run: all samples of a short video, or else evenly spread chains.
+
+        Each chain lies in the middle of an equal part. At the ends of an edit, it would overweight fades and
+        end cards.
+        """
         samples = range(0, length, self._stride)
         if len(samples) <= _QUICK_SAMPLES:
             return set(samples)
         span = self._steps + 1
-        starts = np.linspace(0, len(samples) - span, _QUICK_SAMPLES // span, dtype=int)
+        count = _QUICK_SAMPLES // span
+        starts = ((2 * part + 1) * len(samples) // (2 * count) - span // 2 for part in range(count))
         return {index for start in starts for index in samples[start : start + span]}
 
     def watch(self, frame_sets: Iterable[FrameSet], chosen: set[int] | None = None) -> Iterator[FrameSet]:

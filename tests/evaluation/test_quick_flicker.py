@@ -11,6 +11,7 @@ from PIL import Image
 import scenivid
 from scenivid.cli import main
 from scenivid.evaluation import flicker
+from scenivid.evaluation.drift import DriftMeter
 
 FULL = scenivid.FlickerSettings(device="cpu", perceptual=False)
 FRAMES = 20
@@ -90,3 +91,11 @@ def test_only_a_long_full_run_mentions_the_option(videos, monkeypatch, caplog):
         with caplog.at_level("INFO", "scenivid"):
             scenivid.evaluate_flicker(*videos, None, replace(FULL, max_frames=frames))
         assert ("--quick" in caplog.text) == (frames == 3)
+
+
+@pytest.mark.parametrize("length", [200, 300, 9000])
+def test_the_samples_of_a_long_video_favour_neither_end(length):
+    chosen = np.array(sorted(DriftMeter(2, 30, None).choose_frames(length)))
+    assert 0 <= chosen[0] <= length / 10 and chosen[-1] < length
+    assert chosen[0] == pytest.approx(length - chosen[-1], abs=8)
+    assert length < 300 or chosen[0] > 0
