@@ -104,6 +104,24 @@ def describe_machine(clips: Clips) -> str:
     )
 
 
+def publish(section: str, figures: results.Figures, before: Path | None, seconds: float) -> None:
+    """Store the figures of another script beside these. `--render` puts them in the manual."""
+    with tempfile.TemporaryDirectory() as scratch:
+        machine = describe_machine(Clips([], Path(scratch)))
+    measurement = results.Measurement(
+        commit=name_commit(ROOT),
+        machine=machine,
+        date=time.strftime("%Y-%m-%d"),
+        frames=None,
+        seconds=round(seconds, 1),
+        load=0.0,
+        figures=figures,
+        before=name_commit(before) if before else "",
+        version=results.read_version(),
+    )
+    results.save(results.load(results.RESULTS) | {section: measurement}, results.RESULTS)
+
+
 def _current_section(name: str) -> str:
     if name in _FORMER_SECTIONS:
         _show(f"the section `{name}` no longer exists; the nearest is `{_FORMER_SECTIONS[name]}`")

@@ -23,7 +23,6 @@ from __future__ import annotations
 import argparse
 import subprocess
 import sys
-import tempfile
 import time
 from fractions import Fraction
 from itertools import combinations
@@ -33,9 +32,8 @@ from statistics import mode
 import cast_edits
 import imageio_ffmpeg
 import numpy as np
-from benchmark import describe_machine, name_commit
+from benchmark import publish
 from benchmarks import results
-from benchmarks.clips import Clips
 from cast_recording import DrawnFace, crop, read_frames, record, render, skin_level, write_frames
 from programs import HERE, stylize
 
@@ -109,24 +107,6 @@ def compare_reels(data: Path, trees: dict[str, Path], out: Path) -> results.Figu
             row[results.LISTED + suffix] = [len(drawn.characters)]
             row[results.SKIN_RANGE + suffix] = [round(max(ranges), 1)]
     return figures
-
-
-def publish(figures: results.Figures, before: Path, seconds: float) -> None:
-    """Store them beside the benchmark's figures. `benchmark.py --render` puts them in the manual."""
-    with tempfile.TemporaryDirectory() as scratch:
-        machine = describe_machine(Clips([], Path(scratch)))
-    measurement = results.Measurement(
-        commit=name_commit(HERE),
-        machine=machine,
-        date=time.strftime("%Y-%m-%d"),
-        frames=None,
-        seconds=round(seconds, 1),
-        load=0.0,
-        figures=figures,
-        before=name_commit(before),
-        version=results.read_version(),
-    )
-    results.save(results.load(results.RESULTS) | {results.CUTS: measurement}, results.RESULTS)
 
 
 def crop_shot(clip: Path) -> list[np.ndarray]:
@@ -225,7 +205,7 @@ def main() -> None:
         figures = compare_reels(data, {"": HERE, f", {results.BEFORE}": before}, out)
         print(results.section_table(results.CUTS, figures))
     if figures and options.publish:
-        publish(figures, before, time.perf_counter() - began)
+        publish(results.CUTS, figures, before, time.perf_counter() - began)
     if "dialogues" in options.parts:
         cast_edits.check_dialogues(data, out)
     if "excerpts" in options.parts:

@@ -81,13 +81,17 @@ def measure_cost(program: Program, whole: Path, short: Path, frames: int, result
     return Cost.between(start, used, frames)
 
 
+def read_log(result: Path) -> str:
+    """What `timed_stylize` has logged while it wrote a result."""
+    return Path(_LOG.format(result=result)).read_text(encoding="utf-8")
+
+
 def _run_compiled(program: Program, clip: Path, result: Path) -> ResourceUsage:
     """Run a program, and again if it had to compile kernels. A longer clip can need more of them."""
-    log = Path(_LOG.format(result=result))
     for _ in range(2):
-        log.write_bytes(b"")
+        Path(_LOG.format(result=result)).write_bytes(b"")
         used = program.used(clip, result)
-        if "Compiling kernels" not in log.read_text(encoding="utf-8"):
+        if "Compiling kernels" not in read_log(result):
             return used
     raise RuntimeError(
         f"{program.tree} compiles kernels in every run: set NUMBA_CACHE_DIR to a writable folder"

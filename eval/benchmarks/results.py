@@ -32,6 +32,9 @@ PEOPLE = "Main people"
 CHARACTERS = "Their characters"
 LISTED = "All listed characters"
 SKIN_RANGE = "Range of the skin"
+REELS = "reels"
+"""The section that eval/reels.py measures, with a row for each video."""
+INBETWEENS = "Inbetweens, %"
 EVERY_FRAME = "anime-every-frame"
 """The variant without inbetweens."""
 PER_FRAME = "anime-per-frame"
@@ -70,7 +73,14 @@ _QUANTITIES = {
     "popping_over_source": _Quantity("Popping / source"),
 }
 _HEADLINE_QUANTITIES = {"popping_over_source": "Popping", "e_warp_over_source": "E_warp"}
-_TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
+_TIMED = {
+    INBETWEENS: "{:.0f}",
+    "fps": "{:.1f}",
+    "CPU, ms": "{:.0f}",
+    "× FFmpeg": "{:.1f}",
+    "Start-up, s": "{:.1f}",
+    "MB": "{:.0f}",
+}
 _RATIO = "{:.2f}"
 _HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "Start-up, s": "Start-up, s", "MB": "Peak memory, MB"}
 _MISSING = "–"
@@ -122,7 +132,8 @@ def column_name(variant: str, quantity: str) -> str:
 
 def section_table(name: str, figures: Figures, title: str = "") -> str:
     """Format a section's figures as Markdown, with the title in the first cell."""
-    return {ALL_CLIPS: _all_clips_table, TIMING: _timing_table, CUTS: _cuts_table}[name](figures, title)
+    tables = {ALL_CLIPS: _all_clips_table, TIMING: _timing_table, CUTS: _cuts_table, REELS: _reels_table}
+    return tables[name](figures, title)
 
 
 def read_version() -> str:
@@ -144,7 +155,7 @@ def pages() -> list[Path]:
 def render(page: str, results: Results) -> str:
     """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
     results = completed(results)
-    texts = dict.fromkeys([*SECTION_FRAMES, CUTS, "conditions", "headline"], UNMEASURED)
+    texts = dict.fromkeys([*SECTION_FRAMES, CUTS, REELS, "conditions", "headline"], UNMEASURED)
     for name, one in results.items():
         texts[name] = section_table(
             name, one.figures if name == CUTS else _without_comparisons(one.figures), _name_versions([one])
@@ -213,6 +224,29 @@ def _cuts_table(edits: Figures, title: str) -> str:
     columns = dict.fromkeys(column for row in edits.values() for column in row)
     rows = ([f"`{name}`", *(f"{round(row[one][0], 1):g}" for one in columns)] for name, row in edits.items())
     return _markdown([title, *columns], rows)
+
+
+def _reels_table(reels: Figures, title: str) -> str:
+    columns = [column for column in next(iter(reels.values())) if column not in VERDICTS]
+    rows = [
+        [
+            f"`{name}`",
+            *(_format_timed(row, column) for column in columns),
+            ", ".join(verdict for verdict in VERDICTS if row[verdict][0]),
+        ]
+        for name, row in reels.items()
+    ]
+    medians = _take_medians(reels)
+    stable = sum(row["stable"][0] for row in reels.values())
+    rows.append(
+        ["Median", *(_format_timed(medians, one) for one in columns), f"{stable:.0f} of {len(reels)} stable"]
+    )
+    return _markdown([title, *columns, "Verdict"], rows)
+
+
+def _take_medians(figures: Figures) -> Row:
+    rows = list(figures.values())
+    return {column: [median(row[column][0] for row in rows)] for column in rows[0]}
 
 
 def _all_clips_table(clips: Figures, title: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from abc import abstractmethod
 from collections.abc import Callable
 from dataclasses import replace
@@ -16,6 +17,7 @@ from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 from scenivid.stages.pipeline import BufferingStage, Step
 
+_log = logging.getLogger(__name__)
 _KeyFrame = tuple[MotionFrame, Planes] | None
 """The source of a key frame, and its stylized version; None if it has failed."""
 GapRenderer = Callable[[list[Frame], Frame, Frame | None], list[Clip | StoredClip]]
@@ -28,12 +30,14 @@ class _GapStage(BufferingStage):
     def __init__(self, name: str, workers: int) -> None:
         self.name = name
         self.workers = workers
+        self._skipped = 0
         self.restore(None)
 
     def steps(self) -> list[Step]:
         return [Step(self._collect, ordered=True), Step(call)]
 
     def flush(self) -> list[Frame]:
+        _log.debug("skipped frames: %d", self._skipped)
         return self._take_gap(None)()
 
     def restore(self, state: Any) -> None:
@@ -43,6 +47,7 @@ class _GapStage(BufferingStage):
     def _collect(self, frame: Frame) -> Callable[[], list[Frame]]:
         if frame.skipped:
             self._buffer.append(frame)
+            self._skipped += 1
             return list
         neighbour = self._as_neighbour(frame)
         render = self._take_gap(None if frame.cut else neighbour)
