@@ -104,7 +104,7 @@ def describe_machine(clips: Clips) -> str:
     )
 
 
-def publish(section: str, figures: results.Figures, before: Path | None, seconds: float) -> None:
+def publish(figures: results.Figures, section: str, before: Path | None, seconds: float) -> None:
     """Store the figures of another script beside these. `--render` puts them in the manual."""
     with tempfile.TemporaryDirectory() as scratch:
         machine = describe_machine(Clips([], Path(scratch)))

@@ -205,7 +205,7 @@ def main() -> None:
         figures = compare_reels(data, {"": HERE, f", {results.BEFORE}": before}, out)
         print(results.section_table(results.CUTS, figures))
     if figures and options.publish:
-        publish(results.CUTS, figures, before, time.perf_counter() - began)
+        publish(figures, results.CUTS, before, time.perf_counter() - began)
     if "dialogues" in options.parts:
         cast_edits.check_dialogues(data, out)
     if "excerpts" in options.parts:

@@ -63,7 +63,7 @@ def main() -> None:
         figures[clip.stem] = measure_reel(clip.resolve(), out, options.before)
         print(results.section_table(results.REELS, figures), end="\n\n", flush=True)
     if options.publish:
-        publish(results.REELS, figures, options.before, time.perf_counter() - began)
+        publish(figures, results.REELS, options.before, time.perf_counter() - began)
 
 
 if __name__ == "__main__":
