@@ -9,7 +9,9 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 WEIGHTS = Path(__file__).parents[1] / "weights" / "overlay_matte.safetensors"
 _LARGEST_AREA = 960 * 540
 """Pixels up to which a frame is examined at its own size."""
+_MID_GREY = 127.5
 
 OverlayNetwork = Callable[[Image], Image]
 """From sRGB in 0..1, [3, h, w] of any size, to the probability that a pixel is part of an overlay, [h, w]."""
@@ -53,12 +56,10 @@ def cuda_overlay_network(device: torch.device | str) -> OverlayNetwork:
 
     network = CudaNetwork(WEIGHTS, device)
 
-    def find(rgb: Image) -> Image:
-        image = np.empty((3, *_padded_size(rgb)), np.float32)
-        _write_input(rgb, image)
-        return _join_blocks(network.run(_probabilities, image), rgb)
+    def layers(op: SegmenterOperations, pixels: torch.Tensor) -> Any:
+        return op.sigmoid(find_overlays(op, pixels / _MID_GREY - 1))
 
-    return find
+    return lambda rgb: _join_blocks(network.run(layers, _pad_and_quantize(rgb)), rgb)
 
 
 class CompiledOverlayNetwork:
@@ -72,19 +73,21 @@ class CompiledOverlayNetwork:
         self._lock = threading.Lock()
 
     def __call__(self, rgb: Image) -> Image:
-        size = _padded_size(rgb)
+        pixels = _pad_and_quantize(rgb)
+        size = pixels.shape[1], pixels.shape[2]
         with self._lock:
             if size not in self._requests:
                 self._requests = {size: self._compile(size).create_infer_request()}
-            request = self._requests[size]
-            _write_input(rgb, request.get_input_tensor().data[0])
-            return _join_blocks(request.infer(share_outputs=True)[0][0], rgb)
+            return _join_blocks(self._requests[size].infer([pixels[None]], share_outputs=True)[0][0], rgb)
 
     def _compile(self, size: tuple[int, int]) -> Any:
         def build() -> Any:
             openvino = import_openvino()
-            image = openvino.opset13.parameter([1, 3, *size], np.float32)
-            return openvino.Model([_probabilities(Graph(self._arrays), image)], [image], "overlays")
+            op, graph = openvino.opset13, Graph(self._arrays)
+            pixels = op.parameter([1, 3, *size], np.uint8)
+            scaled = op.convert(pixels, np.float32) / op.constant(np.float32(_MID_GREY))
+            blocks = graph.sigmoid(find_overlays(graph, graph.offset(scaled, -1)))
+            return openvino.Model([blocks], [pixels], "overlays")
 
         files = [
             self._weights,
@@ -93,22 +96,12 @@ class CompiledOverlayNetwork:
         return compile_cached(build, cpu_settings(bf16=False, threads=Threads(1, 1, 1)), files, size)
 
 
-def _probabilities(op: SegmenterOperations, image: Any) -> Any:
-    return op.sigmoid(find_overlays(op, image))
-
-
-def _padded_size(rgb: Image) -> tuple[int, int]:
+def _pad_and_quantize(rgb: Image) -> NDArray[np.uint8]:
+    """The network's input. Eight bits take a quarter of the memory, and are what it was trained on."""
     _, h, w = rgb.shape
-    return h + -h % LEVELS[-1], w + -w % LEVELS[-1]
-
-
-def _write_input(rgb: Image, image: Image) -> None:
-    """Fill `image` with `rgb` in -1..1, and repeat its last row and column."""
-    _, h, w = rgb.shape
-    np.multiply(rgb, 2, out=image[:, :h, :w])
-    image[:, :h, w:] = image[:, :h, w - 1 : w]
-    image[:, h:] = image[:, h - 1 : h]
-    image -= 1
+    padding = 0, -h % LEVELS[-1], 0, -w % LEVELS[-1]
+    planes = (cv2.convertScaleAbs(plane, alpha=255) for plane in rgb)
+    return np.stack([cv2.copyMakeBorder(plane, *padding, cv2.BORDER_REPLICATE) for plane in planes])
 
 
 def _join_blocks(blocks: Image, rgb: Image) -> Image:

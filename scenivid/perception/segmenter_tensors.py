@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional
 
@@ -64,7 +66,7 @@ class CudaNetwork(TensorOperations):
         self._weights = {name: torch.from_numpy(array).to(device) for name, array in arrays.items()}
 
     @torch.inference_mode()
-    def run(self, layers: Callable[[SegmenterOperations, Tensor], Tensor], image: Image) -> Image:
+    def run(self, layers: Callable[[SegmenterOperations, Tensor], Tensor], image: NDArray[Any]) -> Image:
         """Apply `layers` to `image` as a batch of one. The image and the result are on the host."""
         result = download(layers(self, upload(torch.from_numpy(image), self._device)[None])[0])
         record_event(self._device).synchronize()

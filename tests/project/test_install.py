@@ -19,9 +19,10 @@ import pytest
 from base_installation import link_requirements
 
 ROOT = Path(__file__).resolve().parents[2]
-LARGEST = 23_500_000
+LARGEST = 23_800_000
 """Bytes: the styles with their earlier versions, RAFT, the two segmenters (3 MB each), the models of people's
-colours and accessories (1 MB each), the source StyleGAN2 (1.5 MB), and the code."""
+colours and accessories (1 MB each), the overlay matte (0.3 MB), the source StyleGAN2 (1.5 MB),
+and the code."""
 
 
 @pytest.fixture(scope="module")
