@@ -20,6 +20,7 @@ _CAVEATS = {
     ),
     "the sky segmenter": (_PRETRAINED, *_PHOTOGRAPHS),
     "the people parser": (_PRETRAINED, *_PHOTOGRAPHS),
+    "the overlay matte": _PHOTOGRAPHS,
     "the face models": (
         "The optional face detector YuNet was trained on WIDER FACE, which has its own terms.",
     ),
@@ -34,6 +35,7 @@ def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     used = {
         "the sky segmenter": sky,
         "the people parser": faces or only or layered,
+        "the overlay matte": values.get("captions") == "keep",
         "the face models": faces,
     }
     return [name for name in used if used[name]]
