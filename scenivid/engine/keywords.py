@@ -10,6 +10,7 @@ from fractions import Fraction
 from typing import Any
 
 from scenivid.errors import ConfigError, ScenividError
+from scenivid.machine.arguments import is_number
 from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS
 
@@ -57,11 +58,11 @@ def convert_times(settings: Any) -> None:
 
 
 def convert_rates(settings: Any) -> None:
-    """Parse the frame rates of a frozen dataclass that are given as text, raising `ConfigError`."""
+    """Convert the frame rates of a frozen dataclass from text or numbers, raising `ConfigError`."""
     for name in "fps", "painted_fps":
-        if isinstance(value := getattr(settings, name), str):
+        if isinstance(value := getattr(settings, name), str) or is_number(value):
             try:
-                object.__setattr__(settings, name, Fraction(value))
+                object.__setattr__(settings, name, Fraction(str(value)))  # 29.97 is no binary fraction
             except (ValueError, ZeroDivisionError) as exc:
                 raise ConfigError(f'{name} must be a rate such as 25 or "30000/1001", got {value!r}') from exc
 

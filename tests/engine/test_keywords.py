@@ -2,7 +2,9 @@
 
 from fractions import Fraction
 
+import numpy as np
 import pytest
+from PIL import Image
 
 import scenivid
 from scenivid import ConfigError, StylizeSettings
@@ -62,3 +64,12 @@ def test_a_colour_may_be_written_as_in_css(text, code):
 def test_a_transparent_or_incomplete_colour_is_refused(text):
     with pytest.raises(ConfigError, match="CSS name"):
         CharacterChoices.parse(f"hair={text}")
+
+
+@pytest.mark.parametrize(("fps", "rate"), [(1, 1), (12.5, Fraction(25, 2)), (np.int64(30), 30)])
+def test_a_frame_rate_may_be_any_number(tmp_path, fps, rate):
+    (folder := tmp_path / "frames").mkdir()
+    for index in range(3):
+        Image.new("RGB", (32, 32)).save(folder / f"{index}.png")
+    scenivid.stylize(folder, tmp_path / "o.mkv", style="none", fps=fps)
+    assert scenivid.probe(tmp_path / "o.mkv").rate_hz == rate
