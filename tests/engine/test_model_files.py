@@ -49,7 +49,7 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
             )
         }
 
-    fingerprint = Fingerprint("a", "b", {})
+    fingerprint = Fingerprint("a", "b", {"order": "auto"})
     Journal(tmp_path, fingerprint, resolved=resolve(at_first)).write()
     read_journal(tmp_path, fingerprint).record_resolved(resolve(at_first))
     with pytest.raises(ConfigError, match=message.format(name)):

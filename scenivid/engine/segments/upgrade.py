@@ -35,6 +35,7 @@ from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
 from scenivid.video.image_order import DEFAULT_READING
 from scenivid.video.open import probe
+from scenivid.video.reading.settings import ReadSettings
 
 CONVERTED_TO = "converted_to"
 """The resolved setting of a run whose stages get converted frames as planes."""
@@ -156,9 +157,10 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
     may_follow_clouds = previous.drawing < _DEFAULT_DRIFT_SINCE and settings.get("sky_drift", 1) == 1
     if may_follow_clouds and current.settings.get("sky_drift", 1) is None:
         settings["sky_drift"] = None
-    if previous.drawing < _DEFAULTS_FILTERED_SINCE:
-        unused = _unused_settings(previous, current)
-        settings |= {name: value for name, value in current.settings.items() if name in unused}
+    for name, value in current.settings.items():
+        recorded = settings.get(name, getattr(StylizeSettings, name, None))
+        if recorded != value and _is_unused(name, previous, current):
+            settings[name] = value
     if _has_weights(previous, weights := current.settings.get("network")):
         settings["network"] = weights
     return replace(previous, settings=settings)
@@ -232,8 +234,8 @@ def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: Styliz
     """Whether a finished output differs from `current` only in how its release defined the style."""
     if "flats" not in _changed_features(done) or done.settings.get("style") != settings.style:
         return False
-    inherited = settings.look.options.keys() & settings.look.inherited.keys()
-    of_style = {"network", "grade", "textures", *inherited}
+    unchanged = (name for name, value in settings.look.options.items() if getattr(settings, name) == value)
+    of_style = {"network", "grade", "textures", *unchanged}
     updated = {name: value for name, value in current.settings.items() if name in of_style}
     done = upgrade_fingerprint(replace(done, settings={**done.settings, **updated}), current)
     return _has_flats(current) and not done.differences(current)
@@ -245,17 +247,53 @@ def _name_former_order(drawing: int) -> str:
     return "as in 1.8" if drawing == _DATES_READ_SINCE else "as in 1.9"
 
 
-def _unused_settings(previous: Fingerprint, current: Fingerprint) -> set[str]:
-    """The settings that a run may have recorded although they have no effect on it."""
+def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
+    """Whether a setting had no effect on a recorded run, so that its current value is no change."""
     before = previous.settings
     now = current.settings
-    is_unused = {
-        "hdr": before.get("hdr") == "keep" and now.get("hdr") != "keep" and _is_sdr(Path(current.source)),
-        "character": not before.get("faces"),
-        "flow_weights": not str(before.get("flow")).startswith("raft"),
-        "start": before.get("start") == "0" and now.get("start") is None,
-    }
-    return {name for name, unused in is_unused.items() if unused}
+    source = Path(current.source)
+    has_only_source = not (before.get("painted_film") or before.get("mask"))
+    is_unfiltered = previous.drawing < _DEFAULTS_FILTERED_SINCE
+    match name:
+        case "face_recognition":  # a release without the option recognized nobody
+            return not before.get("faces") or name not in before or not _has_face_embedding()
+        case "character" | "keep_face":
+            return not before.get("faces")
+        case "sky_seed" | "sky_drift" | "sky_detect":
+            return not before.get("sky")
+        case "line_width" | "auto_exposure" | "layers":
+            return not before.get("faces") and _lacks_flats(current)
+        case "tone_map":
+            return has_only_source and _is_sdr(source)
+        case "order":
+            return has_only_source and _has_same_order(previous, current)
+        case "hdr":
+            return is_unfiltered and now[name] != "keep" and _is_sdr(source)
+        case "flow_weights":
+            return is_unfiltered and not str(before.get("flow")).startswith("raft")
+        case "start":
+            return is_unfiltered and before.get(name) == "0" and now[name] is None
+    return False
+
+
+def _has_face_embedding() -> bool:
+    from scenivid.weights.extras import EMBEDDING_GRAPH
+    from scenivid.weights.wheel import FACES, find_extras  # slow to import
+
+    return bool(find_extras(FACES, [EMBEDDING_GRAPH.name]))
+
+
+def _has_same_order(previous: Fingerprint, current: Fingerprint) -> bool:
+    """Whether both runs put the images of their source in the same order."""
+    if "order" in previous.settings:
+        before = ReadSettings(order=previous.settings["order"])
+    else:
+        before = ReadSettings(known_orders=_FORMER_ORDERS[_name_former_order(previous.drawing)])
+    now = ReadSettings(order=current.settings["order"])
+    try:
+        return probe(current.source, before).names == probe(current.source, now).names
+    except ScenividError:  # the run reports it
+        return False
 
 
 def _is_sdr(source: Path) -> bool:
@@ -290,6 +328,15 @@ def _has_flats(run: Fingerprint) -> bool:
     try:
         return card_of(str(run.settings.get("style"))).flats > 0
     except ScenividError:  # it has no model card, or no longer exists
+        return False
+
+
+def _lacks_flats(run: Fingerprint) -> bool:
+    """Whether the run uses its style's own model, and that is known to have no flats."""
+    style = str(run.settings.get("style"))
+    try:
+        return _has_weights(run, weights_digest(style)) and card_of(style).flats == 0
+    except ScenividError:
         return False
 
 

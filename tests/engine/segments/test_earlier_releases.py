@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from PIL import Image
 
 from scenivid.batch.jobs import Job, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
@@ -84,12 +85,12 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 9),
-        ({"style": "anime"}, 12),
-        ({"faces": "anime"}, 12),
-        ({"style": "anime", "faces": "keep"}, 12),
-        ({"style": "anime", "sky": "keep"}, 12),
-        ({"style": "anime", "faces": "keep", "sky": "keep"}, 9),
+        ({"style": "ink"}, 13),
+        ({"style": "anime"}, 13),
+        ({"faces": "anime"}, 13),
+        ({"style": "anime", "faces": "keep"}, 13),
+        ({"style": "anime", "sky": "keep"}, 13),
+        ({"style": "anime", "faces": "keep", "sky": "keep"}, 13),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 12),
         ({"glow": 0.5}, 1),
@@ -186,6 +187,71 @@ def test_a_batch_tells_a_drift_of_1_from_the_default(tmp_path, drawing, recorded
     (result,) = run_jobs([job])
     assert result.status == status
     assert ("sky_drift was" in result.message) == (status == "failed")
+
+
+def _repeat_batch(source, before, now, drawing=DRAWING_VERSION, unknown=()):
+    """The status of a job with `now`, whose output a release without the options `unknown` has made."""
+    job = Job(source, source.with_name("out.mp4"), now)
+    job.output.write_bytes(b"video")
+    done = Fingerprint.of(source, before, weights_digest(before.style))
+    recorded = {name: value for name, value in done.settings.items() if name not in unknown}
+    record = JobRecord(replace(done, drawing=drawing, settings=recorded), size=5)
+    write_record(record_path(source.parent / RECORDS_FOLDER, job.output), record)
+    (result,) = run_jobs([job])
+    return result.status
+
+
+@pytest.mark.parametrize(
+    ("style", "options", "status"),
+    [
+        ("cel", {"face_recognition": "off"}, "skipped"),
+        ("anime", {"face_recognition": "off"}, "skipped"),
+        ("anime", {"captions": "keep"}, "skipped"),  # as the style has it
+        ("anime", {"captions": "stylize"}, "skipped"),
+        ("cel", {"captions": "stylize"}, "skipped"),
+        ("cel", {"captions": "keep"}, "failed"),
+        ("cel", {"order": "time", "tone_map": "phone"}, "skipped"),
+    ],
+)
+def test_a_batch_of_release_1_8_is_done_unless_a_new_option_changes_it(clip, style, options, status):
+    unknown = "face_recognition", "captions", "order", "tone_map"
+    assert (
+        _repeat_batch(clip, StylizeSettings(style), StylizeSettings(style, **options), 11, unknown) == status
+    )
+
+
+@pytest.mark.parametrize(
+    ("options", "users"),
+    [
+        ({"face_recognition": "off"}, "anime"),
+        ({"character": ["hair=red"], "keep_face": ["50%,50%"]}, "anime"),
+        ({"sky_seed": 3, "sky_drift": 2, "sky_detect": "eager"}, "anime"),
+        ({"line_width": 2, "auto_exposure": "off"}, "anime ink"),
+    ],
+)
+@pytest.mark.parametrize("style", ["cel", "ink", "anime"])
+def test_only_a_setting_that_was_used_makes_a_result_stale(clip, style, options, users, monkeypatch):
+    monkeypatch.setattr("scenivid.engine.segments.upgrade._has_face_embedding", lambda: True)
+    status = _repeat_batch(clip, StylizeSettings(style), StylizeSettings(style, **options))
+    assert status == ("failed" if style in users.split() else "skipped")
+
+
+def test_face_recognition_changes_nothing_without_its_model(clip, monkeypatch):
+    monkeypatch.setattr("scenivid.weights.wheel.find_extras", lambda *_: {})
+    assert _repeat_batch(clip, StylizeSettings(), StylizeSettings(face_recognition="off")) == "skipped"
+
+
+@pytest.mark.parametrize(("unknown", "used"), [((), "wrapped"), (("order",), "name")])
+@pytest.mark.parametrize("order", ["wrapped", "name"])
+def test_a_sequence_is_stale_only_if_its_images_are_reordered(tmp_path, unknown, used, order):
+    """Release 1.9 ordered these images by their names."""
+    (source := tmp_path / "frames").mkdir()
+    for index, number in enumerate((9998, 9999, 1, 2)):
+        Image.new("L", (32, 32), 40 * index).save(source / f"IMG_{number:04}.png")
+    now = StylizeSettings("none", order=order)
+    assert _repeat_batch(source, StylizeSettings("none"), now, 12, unknown) == (
+        "skipped" if order == used else "failed"
+    )
 
 
 @pytest.mark.parametrize("through_file", [False, True])
