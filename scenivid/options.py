@@ -273,7 +273,7 @@ class SettingsFields:
     tone_map: str = option("auto", "Input", choices=TONE_MAPS,
         help="Curve from HDR to SDR. phone is darker and keeps more highlights; auto uses it for HLG with a"
              " phone's metadata.")
-    face_recognition: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES,
+    face_recognition: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES | LIVE,
         help="Match people across shots by their faces, which are compared on this computer only; off matches"
              " them by their colours alone.")
     order: str = option("auto", "Input", choices=ORDERS, used_in=LIVE,

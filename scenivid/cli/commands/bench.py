@@ -10,13 +10,19 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
+from scenivid.cli.options import (
+    LOGGING_HEADINGS,
+    json_option,
+    setting_option,
+    shared_options,
+    without_style_defaults,
+)
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.machine import atomic
 
 _HEADINGS = {
     "Measurement": "quick repeats clip",
-    "Settings": "style device precision engine inference-size",
+    "Settings": "style device precision engine inference-size face-recognition",
     "Output": "plot",
     **LOGGING_HEADINGS,
 }
@@ -28,6 +34,7 @@ _HEADINGS = {
 @setting_option("precision")
 @setting_option("engine")
 @setting_option("paint")
+@shared_options("face-recognition")
 @click.option("--quick", is_flag=True, help="Measure only a few frames at 640x360.")
 @click.option(
     "--repeats",
@@ -54,7 +61,8 @@ def command(
     from scenivid.machine.processor import Processor
     from scenivid.progress import describe_duration
 
-    settings = StylizeSettings(**options)
+    privacy = without_style_defaults({"face_recognition": options.pop("face_recognition")})
+    settings = StylizeSettings(**options, **privacy)
     result = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
     if plot_path is not None:
         atomic.write_file(plot_path, plot(result))

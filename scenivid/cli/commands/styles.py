@@ -19,6 +19,7 @@ from scenivid.cli.options import (
     json_option,
     progress_options,
     setting_option,
+    shared_options,
     without_style_defaults,
 )
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
@@ -191,7 +192,19 @@ def export(name: str, output: Path) -> None:
     terminal.out(str(output))
 
 
-@command.command("sheet", cls=Command, examples=("scenivid styles sheet examples/clip.mp4 sheet.jpg",))
+_SHEET_HEADINGS = {
+    "Style": "style strength ink face-recognition device",
+    "Sheet": "at width columns labels overwrite",
+    **LOGGING_HEADINGS,
+}
+
+
+@command.command(
+    "sheet",
+    cls=Command,
+    examples=("scenivid styles sheet examples/clip.mp4 sheet.jpg",),
+    headings=_SHEET_HEADINGS,
+)
 @click.argument("source", metavar="IN", type=NonEmptyPath())
 @click.argument("output", metavar="OUT.jpg", type=NonEmptyPath())
 @click.option(
@@ -209,19 +222,19 @@ def export(name: str, output: Path) -> None:
 )
 @setting_option("strength")
 @setting_option("ink")
+@shared_options("face-recognition")
 @click.option("--width", type=click.IntRange(16), default=480, show_default=True, help="Width of each image.")
 @click.option("--columns", type=click.IntRange(1), help="Images per row. [default: automatic]")
 @click.option("--labels/--no-labels", default=True, help="Write the style's name below each image.")
 @setting_option("device")
 @setting_option("overwrite")
-def sheet(
-    source: Path, output: Path, strength: float, ink: float | None, device: str, **options: Any
-) -> None:
+def sheet(source: Path, output: Path, **options: Any) -> None:
     """Write a contact sheet that shows an image or a video frame in every style."""
     from scenivid.engine.settings import StylizeSettings
     from scenivid.style_tools.sheet import SheetSettings, sheet
 
-    settings = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
+    values = {name: options.pop(name) for name in ("strength", "ink", "face_recognition", "device")}
+    settings = StylizeSettings(**without_style_defaults(values))
     names = sheet(source, output, SheetSettings(look=settings, **options))
     terminal.out(f"{output}: {', '.join(names)}")
 
