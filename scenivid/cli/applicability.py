@@ -19,6 +19,8 @@ from scenivid.cli import terminal
 from scenivid.engine.face_point import parse_character
 from scenivid.engine.settings import StylizeSettings
 
+IGNORED = "scenivid.ignored"
+"""Key in the context's `meta` of the names of the ignored options that need no further note."""
 _CONFIGURED = ParameterSource.DEFAULT_MAP, ParameterSource.ENVIRONMENT
 
 
@@ -57,7 +59,7 @@ def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> di
     """
     arguments = Arguments(context, context.params | files)
     options = {option.name: option for option in context.command.params}
-    noted = context.meta.setdefault("scenivid.ignored", set())
+    noted = context.meta.setdefault(IGNORED, set())
     defaults = {}
     for name, applies in rules.items():
         if context.get_parameter_source(name) not in _CONFIGURED:

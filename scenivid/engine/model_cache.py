@@ -103,6 +103,12 @@ class ModelCache:
             (source, stat_digest(source), point, reading, lut), lambda: FacePath(source, point, reading, lut)
         )
 
+    def forget_face_paths(self, only_deleted: bool = False) -> None:
+        """Drop the tracked faces, by which people can be recognized: all, or those of deleted sources."""
+        for key in list(self._entries):
+            if isinstance(source := key[0], Path) and not (only_deleted and source.exists()):
+                del self._entries[key]
+
     def _load(self, settings: RunSettings, device: torch.device | str | None, precision: str) -> Stylizer:
         name, grade = settings.model.name, settings.model.grade
         # A plug-in may be large, and is the same at any strength. `load_style` refuses a style image for it.

@@ -11,6 +11,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
+from scenivid.cli.job_settings import resolve_settings
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
@@ -44,6 +45,8 @@ PAINTED = "painted"
 _ALWAYS_SET = ("strength", "consistency", "paint")
 """The options of a style that can't be None."""
 _MAX_KEYFRAMES = 200
+_VIDEO = Path("video.mp4")
+"""Stands for a source or an output where only its kind matters."""
 Files = Mapping[str, Path]
 """Maps an option's name to the file of its upload; see `Choices.uploads`."""
 NO_FILES: Files = MappingProxyType({})
@@ -233,16 +236,23 @@ class Choices(_StyleOptions):
         titles = {name: Path(path.name) for name, path in files.items()}
         return format_command(["stylize", *names, *self.arguments(still, files=titles)])
 
-    def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
-        """Convert to the engine's settings, without the time range, the size and the format."""
-        values: dict[str, Any] = {
-            name: value
-            for name in (*STYLE_OPTIONS, "quality", "tone_map", "order")
-            if (value := getattr(self, name)) is not None
-        }
-        values |= {name: files[name] for name in self.uploads}
-        values["style"] = self.over or self.style
-        return StylizeSettings(device=device, keep_face=self.keep_face, character=self.character, **values)
+    def job_settings(
+        self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO, output: Path = _VIDEO
+    ) -> StylizeSettings:
+        """Resolve the settings as a job's command line does, but for an SDR result in `output`'s format.
+
+        Raises:
+            ConfigError: config.toml or an environment variable is invalid.
+        """
+        arguments = replace(self, format=None, hdr="sdr").arguments(False, files=files)
+        settings = resolve_settings([*arguments, "--device", device, "--", str(source), str(output)])
+        return replace(settings, style=self.over or self.style)
+
+    def settings(
+        self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO
+    ) -> StylizeSettings:
+        """As `job_settings`, without the time range and the size, which a preview chooses itself."""
+        return replace(self.job_settings(device, files, source), start=None, duration=None, size=None)
 
 
 def _styles_version() -> tuple[object, ...]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -55,8 +56,10 @@ def free_space(storage: Storage, queue: Queue, user: str, keep: list[str]) -> Us
 class Housekeeping:
     """A thread that deletes expired jobs and uploads, at start-up and then periodically."""
 
-    def __init__(self, storage: Storage, queue: Queue) -> None:
+    def __init__(self, storage: Storage, queue: Queue, on_deleted: Callable[[], None] = lambda: None) -> None:
+        """`on_deleted` is called after each clean-up."""
         self._storage, self._queue = storage, queue
+        self._on_deleted = on_deleted
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, name="scenivid-housekeeping", daemon=True)
 
@@ -76,6 +79,7 @@ class Housekeeping:
             if source not in self._queue.files():
                 self._storage.expire_soon(source)
         self._storage.delete_expired(in_use(self._storage, self._queue))
+        self._on_deleted()
 
     def _run(self) -> None:
         while True:

@@ -5,15 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from math import prod
-from pathlib import Path
 from typing import Any
 
 from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.styles.families import upscaled_size
@@ -72,7 +70,7 @@ def estimate(
 
 def inference_pixels(size: tuple[int, int], choices: Choices) -> int:
     """Return the number of pixels that the model processes for a frame of this (height, width)."""
-    card, settings = None, _settings(choices)
+    card, settings = None, choices.job_settings()
     if settings.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
             card = card_of(settings.style)
@@ -89,7 +87,7 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
     Raises:
         ConfigError: it would be too large.
     """
-    run = RunSettings.of(replace(_settings(choices), size=choices.size))
+    run = RunSettings.of(choices.job_settings())
     shape = output_shape(run, FrameShape(size[1], size[0]), still)
     return shape.height, shape.width
 
@@ -103,13 +101,9 @@ def _frame_cost(size: tuple[int, int], choices: Choices, still: bool = False) ->
     return inference_pixels(output, choices) + _SOURCE_COST * prod(size) + _OUTPUT_COST * prod(output)
 
 
-def _settings(choices: Choices) -> StylizeSettings:
-    return choices.settings(files={name: Path(name) for name in choices.uploads})
-
-
 def _effects_factor(choices: Choices) -> float:
     """The factor by which effects lengthen a run."""
-    effects = _settings(choices).effects
+    effects = choices.job_settings().effects
     return 1 + _EFFECT_COST * (bool(effects.sky) + bool(effects.faces or effects.only))
 
 
@@ -124,8 +118,7 @@ def _source_size(job: UiJob) -> tuple[int, int] | None:
 
 def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpeed | None:
     """Return the last finished job's speed; `same_model` requires this style and inference size."""
-    speeds = []
-    for job in queue.finished():
+    for job in sorted(queue.finished(), key=lambda job: -(job.finished or 0)):
         if same_model and (job.choices.style, job.choices.paint) != (choices.style, choices.paint):
             continue
         report = queue.jobs.report(job) or {}
@@ -135,8 +128,8 @@ def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpee
             pixels = _frame_cost(source_size, job.choices) * _effects_factor(job.choices)
             startup_s = max(0.0, job.finished - job.started - report["seconds"])
             render_s = report["seconds"] - report.get("keyframe_seconds", 0.0)
-            speeds.append((job.finished, JobSpeed(render_s / report["frames"] / pixels, startup_s)))
-    return max(speeds, key=lambda entry: entry[0])[1] if speeds else None
+            return JobSpeed(render_s / report["frames"] / pixels, startup_s)
+    return None
 
 
 def _frame_count(source: SourceFile, choices: Choices) -> int:

@@ -15,6 +15,7 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.ui.choices import exact_time
 from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at, with_tone_map
+from scenivid.video.colour_conversion import Lut
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.seek import seek_frame
@@ -57,7 +58,9 @@ def decode_camera_frame(image: bytes) -> Clip:
     return Clip(np.ascontiguousarray(np.moveaxis(pixels, 2, 0))[None], (Fraction(0),))
 
 
-def read_frame(source: SourceFile, at: float, long_side: int, tone_map: str | None = None) -> Clip:
+def read_frame(
+    source: SourceFile, at: float, long_side: int, tone_map: str | None = None, lut: Path | None = None
+) -> Clip:
     """Read the frame at `at` seconds as 8-bit SDR that fits `long_side`, with the source's timestamp."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
     begin = exact_time(min(at, last)) or Fraction(0)
@@ -65,7 +68,7 @@ def read_frame(source: SourceFile, at: float, long_side: int, tone_map: str | No
     clip = seek_frame(info, begin)
     if clip is None:
         clip, info = _decode_frame(source, begin, last)
-    return fit_clip(as_sdr(clip, with_tone_map(info, tone_map)), long_side)
+    return fit_clip(Lut(lut)(clip) if lut else as_sdr(clip, with_tone_map(info, tone_map)), long_side)
 
 
 def fit_clip(clip: Clip, long_side: int) -> Clip:

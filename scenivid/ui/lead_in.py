@@ -12,6 +12,7 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from math import ceil, floor, inf
+from pathlib import Path
 from typing import Any
 
 from scenivid.anime.survey import Survey
@@ -43,12 +44,13 @@ _SURVEYS = 4
 _CUT_SEARCH_S = 2.5
 """Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search. It divides the
 five seconds that the timeline searches at a time, so that those frames aren't decoded again."""
+_Key = tuple[Path, *tuple[Hashable, ...]]
+"""Identifies a source, whose path comes first, and the settings."""
 
 
 @dataclass(frozen=True, eq=False)
 class _Checkpoint:
-    key: Hashable
-    """Identifies the source and the settings."""
+    key: _Key
     began_s: Fraction
     """Where the analysis began. Times are seconds after the source's first frame."""
     time_s: Fraction
@@ -61,11 +63,11 @@ class _Analysis:
     """An open reader with its analyser. It outlasts a slice, since a seek can take longer than one."""
 
     def __init__(
-        self, source: SourceFile, request: Request, key: Hashable, start: Fraction, last: _Checkpoint | None
+        self, source: SourceFile, request: Request, key: _Key, start: Fraction, last: _Checkpoint | None
     ) -> None:
         """Begin at `start`, which is the time of `last` if there is one."""
         self.last = last
-        self._key = key
+        self.key = key
         self._began_s = last.began_s if last else start
         self._reader = open_at(source, start or None)
         request, self._clips = _read_as_run(self._reader, request, source.still)
@@ -84,7 +86,7 @@ class _Analysis:
             if reached_s >= time_s or (reached_s > cut_s and time.monotonic() > deadline):
                 time_s = min(time_s, reached_s)
                 break
-        self.last = _Checkpoint(self._key, self._began_s, time_s, shot, self._analyser.state())
+        self.last = _Checkpoint(self.key, self._began_s, time_s, shot, self._analyser.state())
         return self.last
 
     def close(self) -> None:
@@ -99,7 +101,7 @@ class LeadIn:
         self._checkpoints: list[_Checkpoint] = []
         """From the least to the most recently used."""
         self._analysis: _Analysis | None = None
-        self._surveyors: dict[Hashable, Surveyor] = {}
+        self._surveyors: dict[_Key, Surveyor] = {}
 
     def close(self) -> None:
         """Close the sources of an unfinished survey and analysis. What they have found stays."""
@@ -108,6 +110,14 @@ class LeadIn:
         if self._analysis is not None:
             self._analysis.close()
             self._analysis = None
+
+    def forget_deleted(self) -> None:
+        """Drop the surveys and checkpoints of the sources that no longer exist: they have face embeddings."""
+        if self._analysis is not None and not self._analysis.key[0].exists():
+            self.close()
+        for key in [key for key in self._surveyors if not key[0].exists()]:
+            self._surveyors.pop(key).close()
+        self._checkpoints = [one for one in self._checkpoints if one.key[0].exists()]
 
     def follow(
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float | None
@@ -148,7 +158,14 @@ class LeadIn:
         if (models := face_models([], allow_face_models(request.settings), daily=True)) is None:
             return Survey()
         parser = host_parser(request, plan_on_host(request))
-        key = source.path, stat_digest(source.path), settings.reading, parser, *models.files
+        key = (
+            source.path,
+            stat_digest(source.path),
+            settings.reading,
+            settings.lut,
+            parser,
+            tuple(models.files),
+        )
         if key not in self._surveyors:
             with open_at(source, None) as reader:
                 reader.info = with_tone_map(reader.info, settings.reading.tone_map)
@@ -168,7 +185,7 @@ class LeadIn:
         self,
         source: SourceFile,
         request: Request,
-        key: Hashable,
+        key: _Key,
         last: _Checkpoint | None,
         time_s: Fraction,
         deadline: float,
@@ -224,7 +241,8 @@ def _read_as_run(
     width, height, aspect = output_shape(request.settings, reader.info.shape, is_image)
     reader.size = height, width
     request = replace(request, size=reader.size, pixel_aspect=float(aspect))
-    conversion = ColourConversion(with_tone_map(reader.info, request.settings.reading.tone_map))
+    info = with_tone_map(reader.info, request.settings.reading.tone_map)
+    conversion = ColourConversion(info, lut=request.settings.lut)
     if is_image or conversion.changes or width % 2 or height % 2 or not reader.stores:
         return request, map(conversion.before, reader.clips(1))
     tags = output_tags(reader.info.color, "yuv420p")

@@ -15,6 +15,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
 from scenivid.machine.toml import format_toml
@@ -101,8 +102,9 @@ def style_download(storage: Storage, user: str, style_id: str) -> tuple[str, byt
     """
     style = _read(storage, user, file_of(storage, user, style_id, ".toml"))
     name = Path(clean_name(f"{style.name.replace('/', '-')}.toml"))
+    settings = StylizeSettings(**{**_explicit_options(style.choices), **style.files})  # without config.toml
     with TemporaryDirectory() as folder:
-        save_style(folder / name, style.choices.settings(files=style.files), style.name)
+        save_style(folder / name, settings, style.name)
         paths = sorted(path for path in Path(folder).rglob("*") if path.is_file())
         if len(paths) == 1:
             return paths[0].name, paths[0].read_bytes()

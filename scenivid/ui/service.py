@@ -97,7 +97,10 @@ class UiService:
         )
         values |= {"seconds": min(left_s, PREVIEW_S) if left_s > 0 else PREVIEW_S, "provisional": done < 1}
         stat = source.path.stat()
-        identity = json.dumps([values, asdict(choices), stat.st_mtime_ns, stat.st_size], default=os.fspath)
+        resolved = repr(choices.job_settings(self.device, files, source.path))
+        identity = json.dumps(
+            [values, asdict(choices), resolved, stat.st_mtime_ns, stat.st_size], default=os.fspath
+        )
         key = hashlib.sha256(identity.encode()).hexdigest()[:16]
 
         def save_shot(folder: Path) -> None:
@@ -132,6 +135,11 @@ class UiService:
     ) -> dict[str, Any]:
         options = asdict(replace(choices, start=None, duration=None, format=None, size=None))
         return {"source": source.path, "at": at, "choices": options, "device": self.device, "files": files}
+
+    def find_source(self, user: str, name: str, choices: Choices) -> SourceFile:
+        """As `Sources.find`, with the images of a sequence in the order in which a job reads them."""
+        source = self.sources.find(user, name)
+        return replace(source, order=choices.settings().order) if source.path.is_dir() else source
 
     def keyframe_files(self, user: str, choices: Choices) -> tuple[Path, ...]:
         """Return the files of the painted keyframes.
@@ -288,10 +296,9 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
         workers = WarmWorkers()
         queue = Queue(JobStore(storage), at_once, device, spawn=workers.jobs)
         tasks = BackgroundTasks(workers.previews)
-        housekeeping = Housekeeping(storage, queue)
-        service = UiService(
-            storage, Sources(storage, folders), queue, tasks, StillRenderer(device), device, workers=workers
-        )
+        stills = StillRenderer(device)
+        housekeeping = Housekeeping(storage, queue, stills.forget_deleted)
+        service = UiService(storage, Sources(storage, folders), queue, tasks, stills, device, workers=workers)
         housekeeping.start()
         queue.start()
         tasks.start()
@@ -314,11 +321,12 @@ def style_cards() -> list[dict[str, Any]]:
             continue
         card, preset = entry.card, resolve_style_file(entry.name)
         try:
-            style = StylizeSettings(entry.name).look
+            own = StylizeSettings(entry.name)
         except ConfigError as exc:
             _log.warning("%s", exc)
             continue
-        options = style.options
+        style = own.look
+        options = {**style.options, **_configured_options(own)}
         effective = {
             "line_width": card.flats,
             "auto_exposure": card.flats,
@@ -343,6 +351,15 @@ def style_cards() -> list[dict[str, Any]]:
             }
         )
     return items
+
+
+def _configured_options(style: StylizeSettings) -> dict[str, Any]:
+    """The options of a style that config.toml or the environment changes in a job."""
+    try:
+        job = Choices.from_json({"style": style.style}).settings()
+    except ConfigError:  # the previews report it
+        return {}
+    return {name: value for name in STYLE_OPTIONS if (value := getattr(job, name)) != getattr(style, name)}
 
 
 def split_request(values: dict[str, Any], known: tuple[str, ...]) -> tuple[dict[str, Any], Choices]:

@@ -64,7 +64,8 @@ class QuickFaceModels(FaceModels):
     def status(self):
         return {"state": "ready", "error": None}
 
-    download = status
+    def download(self, only):
+        return self.status()
 
 
 class QuickChild:

@@ -19,8 +19,10 @@ from pages import (
 from servers import h264_clip
 from test_cast import PORTRAITS
 from test_cast import surveys as surveys
+from test_configured import configure
 
 from scenivid.pixels import Clip
+from scenivid.styles.paths import models_dir
 from scenivid.ui.images import encode_jpeg
 from scenivid.ui.stills import Still
 
@@ -92,3 +94,27 @@ def test_the_row_of_the_cast_edits_each_person(visit, surveys, screen, tmp_path,
         "--face-recognition off --keep-face 30%,51%@0 --character design=round"
         f" --character {PORTRAITS[1]}:lips=none --character '50%,51%@0:lips=#c0283c'"
     )
+
+
+@pytest.mark.usefixtures("own_home")
+@pytest.mark.parametrize("way", ["config.toml", "style file"])
+def test_the_checkbox_shows_that_face_recognition_is_off_and_can_turn_it_on(visit, surveys, way, tmp_path):
+    models_dir().mkdir(parents=True)
+    off = 'face-recognition = "off"\n'
+    (models_dir() / "private.toml").write_text('base = "anime"\n' + off * (way == "style file"))
+    configure(off * (way == "config.toml"))
+    page = visit()
+    bring(page, h264_clip(tmp_path / "a.mp4", frames=24))
+    page.get_by_role("radio", name="private").check()
+    with page.expect_request("**/api/faces") as sent:
+        page.get_by_role("button", name="Edit faces").click()
+    assert sent.value.post_data_json["style"] == "private"
+    people = page.get_by_role("group", name="Cast").get_by_role("radio")
+    expect(people).to_have_count(3)
+    expect(page.get_by_label("Face recognition")).not_to_be_checked()
+    assert {settings.face_recognition for settings in surveys} == {"off"}
+    with page.expect_response(
+        lambda got: "/cast" in got.url and 'recognition":"on"' in got.request.post_data
+    ):
+        page.get_by_label("Face recognition").check()
+    assert surveys[-1].face_recognition == "on"

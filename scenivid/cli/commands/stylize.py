@@ -140,6 +140,14 @@ def _with_keyframes(
 
 
 def settings_from(options: dict[str, Any]) -> Any:
+    """As `build_settings`, but refuse characters that wouldn't be drawn."""
+    settings = build_settings(options)
+    if settings.character and settings.faces != "anime":
+        raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
+    return settings
+
+
+def build_settings(options: dict[str, Any]) -> Any:
     """Build the engine's settings from the values of the shared options."""
     from scenivid.engine import StylizeSettings
     from scenivid.styles.onnx.options import OnnxOptions
@@ -152,7 +160,4 @@ def settings_from(options: dict[str, Any]) -> Any:
         channels=values.pop("onnx_channels"),
         tensorrt=values.pop("onnx_tensorrt"),
     )
-    settings = StylizeSettings(**values, onnx=onnx)
-    if settings.character and settings.faces != "anime":
-        raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
-    return settings
+    return StylizeSettings(**values, onnx=onnx)

@@ -83,7 +83,9 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
         keep = body.get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
             raise ConfigError("keep must be a list of source names")
-        return asdict(free_space(service.storage, service.queue, user, keep))
+        left = free_space(service.storage, service.queue, user, keep)
+        service.stills.forget_deleted()
+        return asdict(left)
 
     add_uploads(router, service)
     add_jobs(router, service)

@@ -14,6 +14,8 @@ from fastapi import APIRouter, Request
 from fastapi.responses import Response
 from starlette.concurrency import run_in_threadpool
 
+from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, resize_image
@@ -61,7 +63,7 @@ def _start_task(
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
     fields, choices = split_request(body, ("source", "at", "watched"))
     at = parse_time(fields.get("at", 0))
-    source = service.sources.find(user, fields["source"], choices.order)
+    source = service.find_source(user, fields["source"], choices)
     return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
 
 
@@ -70,7 +72,15 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     faces = service.face_models
     states = "State of the face models: missing, downloading, failed or ready"
     router.get("/models/faces", summary=states)(faces.status)
-    router.post("/models/faces", status_code=202, summary="Start downloading the face models")(faces.download)
+
+    @router.post(
+        "/models/faces",
+        status_code=202,
+        summary="Start downloading the face models; ?options=, as for /live, says which are needed",
+    )
+    def download(options: str = "{}") -> dict[str, str | None]:
+        settings = Choices.from_json(json_object(options, "options")).settings()
+        return faces.download(allow_face_models(RunSettings.of(settings)))
 
     @router.post(
         "/stills",
@@ -79,7 +89,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     async def still(user: User, body: JsonBody) -> Response:
         fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
-        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices.order)
+        source = await run_in_threadpool(service.find_source, user, fields["source"], choices)
         at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(poster_at, source.path)
         files = await run_in_threadpool(service.files, user, choices)
         sizes = {name: bool(fields.get(name)) for name in _SIZES}
@@ -165,8 +175,10 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
         fields, choices = split_request(body, ("source", "at"))
-        source = service.sources.find(user, fields["source"], choices.order)
-        return service.stills.faces(source, parse_time(fields.get("at", 0)), choices)
+        source = service.find_source(user, fields["source"], choices)
+        return service.stills.faces(
+            source, parse_time(fields.get("at", 0)), choices, service.files(user, choices)
+        )
 
     @router.post(
         "/cast",
@@ -175,7 +187,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def list_cast(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "point"))
-        source = service.sources.find(user, fields["source"], choices.order)
+        source = service.find_source(user, fields["source"], choices)
         if fields.get("point") is not None:
             choices = add_point(choices, fields["point"])
         return {"people": service.stills.cast(source, choices, service.files(user, choices))}
@@ -185,7 +197,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def export_frame(source: str, user: User, at: float = 0.0, options: str | None = None) -> Response:
         choices = Choices() if options is None else Choices.from_json(json_object(options, "options"))
-        file = service.sources.find(user, source, choices.order)
+        file = service.find_source(user, source, choices)
         path = file.path
         image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings(order=file.order))
         if options is not None:

@@ -135,6 +135,7 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
                 ) from None
         generations[number] += 1
         sources.drop_upload(part)
+        service.stills.forget_deleted()
 
     @router.put(
         "/uploads/{name:path}",

@@ -21,6 +21,7 @@ from scenivid.ui.choices import Choices, as_paths, exact_time
 from scenivid.ui.images import encode_jpeg, resize_clip, square_pixels
 from scenivid.ui.work.propagation import engine_settings
 from scenivid.ui.work.views import FOR_BROWSERS, proxy_info
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.writing.writer import open_writer
@@ -59,6 +60,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
     progress, times = meter.begin("preview"), []
     with open_video(Path(values["source"]), "auto", *part, settings.reading) as reader:
         info, total = proxy_info(reader.info, SHORT_SIDE), reader.frames
+        colour = ColourConversion(reader.info, lut=settings.lut)
         aspect = float(info.sample_aspect)
         with (
             _variant_writer(folder, "source", info, *part) as write_source,
@@ -66,7 +68,8 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
         ):
 
             def source_clips() -> Generator[Clip, None, None]:
-                for clip in reader.sdr_clips(1):
+                for clip in colour.read(reader, 1, stored=False):
+                    assert isinstance(clip, Clip)
                     clip = resize_clip(clip, info.width, info.height)
                     times.append((clip.pts, clip.durations))
                     write_source(clip)

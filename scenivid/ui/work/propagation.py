@@ -49,8 +49,7 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     private_folders = folder / PAINTED, source.parent
     copies = copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
     images = [PaintedImage(*pair) for pair in zip(copies, choices.keyframe_times, strict=True)]
-    start, duration = exact_time(choices.start), exact_time(choices.duration)
-    settings = replace(choices.settings(values["device"]), start=start, duration=duration)
+    settings = choices.job_settings(values["device"], source=source)
 
     def show_without_estimate(state: ProgressState) -> None:
         """The bar and the estimate are those of the whole range, which follows the part in view."""
@@ -149,7 +148,7 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
     Raises:
         ConfigError: the keyframes have not been propagated yet.
     """
-    settings = choices.settings(device, files)
+    settings = choices.settings(device, files, source)
     if not choices.painted:
         return settings
     try:

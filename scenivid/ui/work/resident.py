@@ -31,7 +31,8 @@ def main() -> None:
     from scenivid.machine.cores import release_memory
     from scenivid.ui.work.tasks import Interrupted, send_event
 
-    resident_cache.set(ModelCache())
+    cache = ModelCache()
+    resident_cache.set(cache)
     serial_parts.set(_FIRST_FRAMES)
     while command := commands.get():
         status = 0
@@ -43,6 +44,7 @@ def main() -> None:
         except SystemExit as end:
             if end.code:
                 raise
+        cache.forget_face_paths()  # this process doesn't learn when an upload is deleted
         sys.stderr.write("\n")  # a library may have left a line unfinished
         send_event("exit", status=status)
         release_memory()

@@ -27,12 +27,11 @@ def warm_up(values: Mapping[str, Any], meter: Meter) -> None:
         for module in "scenivid.cli.commands.stylize", "scenivid.ui.work.latest_frame":
             import_module(module)
         choices = Choices.from_json(values["choices"])
+        source = Path(values["source"])
+        output = Path(folder, values["output"])
         settings = replace(
-            choices.settings(values["device"], as_paths(values["files"])),
+            choices.job_settings(values["device"], as_paths(values["files"]), source, output),
             start=exact_time(values["at"] or None),
             duration=exact_time(values["seconds"]),
-            size=choices.size,
         )
-        stylize_video(
-            Path(values["source"]), Path(folder, values["output"]), settings, meter.begin("warm-up")
-        )
+        stylize_video(source, output, settings, meter.begin("warm-up"))

@@ -5,9 +5,9 @@ import { sleep } from "../ui/async.ts";
 import type { Options } from "../ui/backend.ts";
 import { Button } from "../ui/controls.tsx";
 import { t } from "../ui/i18n.ts";
-import { options, resolved, revision, setOptions } from "../ui/state.ts";
+import { inheritedRecognition, options, resolved, revision, setOptions } from "../ui/state.ts";
 import { revealed } from "../ui/wipe.tsx";
-import { get, post } from "./api.ts";
+import { get, post, query } from "./api.ts";
 
 const POLL_MS = 700;
 
@@ -25,8 +25,10 @@ export async function checkModels(): Promise<void> {
 
 async function download(): Promise<void> {
   const failed = ({ message }: Error): Status => ({ state: "failed", error: message });
+  const face_recognition = inheritedRecognition.value,
+    needed = face_recognition ? `?${query({ options: JSON.stringify({ face_recognition }) })}` : "";
   status.value = { state: "downloading" };
-  status.value = await post<Status>("models/faces").catch(failed);
+  status.value = await post<Status>(`models/faces${needed}`).catch(failed);
   while (status.value.state === "downloading")
     status.value = await sleep(POLL_MS)
       .then(() => get<Status>("models/faces"))

@@ -133,8 +133,8 @@ const http: Backend = {
         }),
       signal,
     ),
-  async faces({ id }, at, { keep_face, character, face_recognition }) {
-    const faces = await post<Face[]>("faces", { source: id, at, keep_face, character, face_recognition });
+  async faces({ id }, at, options) {
+    const faces = await post<Face[]>("faces", { source: id, at, ...toApi(options) });
     return faces.map(face => ({ ...face, at }));
   },
   cast: async ({ id }, options, point) =>

@@ -14,10 +14,12 @@ import {
   frame,
   options,
   previewOptions,
+  recognition,
   revision,
   setOptions,
   source,
   stageOptions,
+  styleDefaults,
   timeOf,
 } from "./state.ts";
 import { inBackground, Thumbnail } from "./thumbnail.tsx";
@@ -117,7 +119,8 @@ function selectFace(face: Face): void {
 function setRecognition(on: boolean): void {
   batch(() => {
     cast.value = found.value = selected.value = null;
-    setOptions({ face_recognition: on ? null : "off" });
+    const whenOn = styleDefaults(options.value.style).face_recognition === "on" ? null : "on";
+    setOptions({ face_recognition: on ? whenOn : "off" });
   });
 }
 
@@ -132,7 +135,7 @@ export function FacePicker({ source: of }: { source: Source }) {
         if (!obsolete.aborted) found.value = { at, faces: list };
       }
     },
-    [at, editedPoints.value.length > 0, options.value.face_recognition],
+    [at, editedPoints.value.length > 0, recognition.value],
   ); // a reset also removes a point that has made the search fail
   useLatest(
     async obsolete => {
@@ -144,7 +147,7 @@ export function FacePicker({ source: of }: { source: Source }) {
         });
       if (!obsolete.aborted) cast.value = people;
     },
-    [[...editedPoints.value].sort(), kept.value, unidentified.value, options.value.face_recognition, revision.value],
+    [[...editedPoints.value].sort(), kept.value, unidentified.value, recognition.value, revision.value],
   );
   useLayoutEffect(
     () => () =>
@@ -290,7 +293,7 @@ export function FacePanel() {
       </div>
       {!source.value?.isImage && (
         <div class="row last">
-          <Choice checked={options.value.face_recognition !== "off"} onChange={setRecognition}>
+          <Choice checked={recognition.value === "on"} onChange={setRecognition}>
             {t("face_recognition")}
           </Choice>
           <p class="quiet">{t("face_recognition_about")}</p>

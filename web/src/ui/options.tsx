@@ -18,6 +18,7 @@ import {
   capabilities,
   currentKey,
   inertOptions,
+  inheritedRecognition,
   lastChanged,
   options,
   presets,
@@ -146,7 +147,7 @@ function TileProgress() {
 
 function Styles() {
   const now = previewOptions.value,
-    { sky, glow, faces, face_strength, face_recognition, only, mask, like } = now;
+    { sky, glow, faces, face_strength, only, mask, like } = now;
   const preset = presets.value
     .slice(0, PRESET_TILES)
     .find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
@@ -161,7 +162,7 @@ function Styles() {
     glow,
     faces,
     face_strength,
-    face_recognition,
+    face_recognition: inheritedRecognition.value,
     only,
     mask,
     like,

@@ -8,10 +8,13 @@ import { styleLabel } from "./stage.tsx";
 import {
   backend,
   compared,
+  DEFAULTS,
   frame,
   presets,
   previewOptions,
+  recognition,
   report,
+  resolved,
   setOptions,
   settings,
   source,
@@ -21,11 +24,11 @@ import { STYLE_OPTIONS } from "./style-options.ts";
 import { showBothSides } from "./wipe.tsx";
 
 /** A preset never turns face recognition back on. */
-export const presetOptions = (preset: Preset): Partial<Options> => ({
-  ...STYLE_OPTIONS,
-  ...preset.options,
-  ...(settings.value.face_recognition === "off" && { face_recognition: "off" }),
-});
+export function presetOptions(preset: Preset): Partial<Options> {
+  const own = { ...STYLE_OPTIONS, ...preset.options },
+    turnsOn = recognition.value === "off" && resolved({ ...DEFAULTS, ...own }).face_recognition === "on";
+  return turnsOn || settings.value.face_recognition === "off" ? { ...own, face_recognition: "off" } : own;
+}
 
 export function PresetPanel() {
   const field = useRef<HTMLInputElement>(null),

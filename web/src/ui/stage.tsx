@@ -17,6 +17,7 @@ import {
   DEFAULTS,
   failure,
   frame,
+  inheritedRecognition,
   isBusy,
   job,
   playing,
@@ -135,7 +136,7 @@ function LocalCopy({ clip: { file, title, error, progress, source: opened } }: {
 function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of),
     right = stageOptions.value,
-    left = compared.value && { ...DEFAULTS, ...compared.value.options, face_recognition: right.face_recognition };
+    left = compared.value && { ...DEFAULTS, ...compared.value.options, face_recognition: inheritedRecognition.value };
   const leadIn = useSignal(1),
     error = useRef<unknown>(null);
   useLatest(

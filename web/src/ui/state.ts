@@ -157,6 +157,12 @@ export const previewOptions = computed<Options>(() => ({
   keep_face: null,
   character: null,
 }));
+/** Whether faces are recognized, as the user, the server's configuration or the style says. */
+export const recognition = computed(() => resolved(options.value).face_recognition);
+/** The value for requests with another style than the chosen one, which must not turn face recognition back on. */
+export const inheritedRecognition = computed(() =>
+  recognition.value === "off" ? "off" : options.value.face_recognition,
+);
 export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined));
 
 export async function connect(to: Backend): Promise<void> {

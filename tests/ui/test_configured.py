@@ -1,0 +1,70 @@
+"""Previews follow config.toml and the environment, as jobs do."""
+
+import io
+from pathlib import Path
+
+import numpy as np
+import pytest
+from PIL import Image
+from servers import h264_clip
+from test_cast import client as client
+from test_cast import upload
+
+from scenivid.cli import main
+from scenivid.machine.paths import config_file
+from scenivid.progress import Meter
+from scenivid.ui.choices import Choices
+from scenivid.ui.work.preview import frame_file, render_preview
+
+pytestmark = pytest.mark.usefixtures("own_home")
+BLACK_LUT = "LUT_3D_SIZE 2\n" + "0 0 0\n" * 8
+
+
+def configure(text):
+    config_file().parent.mkdir(parents=True, exist_ok=True)
+    config_file().write_text(text)
+
+
+def test_a_preview_has_every_setting_of_its_job(clip, monkeypatch, capsys):
+    configure('glow = 0.2\nink = 0.9\nfps = 5\nquiet = true\n[stylize]\ncaptions = "stylize"\nsize = "360p"')
+    monkeypatch.setenv("SCENIVID_GLOW", "0.4")
+    monkeypatch.setenv("SCENIVID_STYLIZE_FLOW", "none")
+    choices = Choices(ink=0.1, start=0.25, character=["hair=red"])
+    preview = choices.job_settings("cpu", source=clip)
+    assert (preview.glow, preview.ink, preview.flow, preview.fps) == (0.4, 0.1, "none", None)
+    assert capsys.readouterr().err == ""
+    jobs = []
+    monkeypatch.setattr("scenivid.cli.commands.stylize.render_video", lambda *run, **_: jobs.append(run[2]))
+    with pytest.raises(SystemExit, match="0"):
+        main(["stylize", str(clip), "out.mp4", *choices.arguments(False), "--device", "cpu"])
+    assert jobs == [preview]
+
+
+def test_previews_apply_a_configured_lut_without_a_restart(client, tmp_path):
+    def brightest(jpeg):
+        return np.asarray(Image.open(io.BytesIO(jpeg))).max()
+
+    video = h264_clip(tmp_path / "a.mp4", frames=2)
+    body = {"source": upload(client, video), "style": "none"}
+    assert brightest(client.post("/api/stills", json=body).content) > 200
+    (tmp_path / "black.cube").write_text(BLACK_LUT)
+    configure(f"lut = '{tmp_path / 'black.cube'}'\nsize = '50%'\nhdr = 'keep'")
+    assert brightest(client.post("/api/stills", json=body).content) == 0
+    values = {"source": video, "at": 0, "seconds": 1, "device": "cpu", "choices": {"style": "none"}}
+    render_preview(values | {"folder": tmp_path}, Meter(lambda state: None))
+    assert brightest(Path(frame_file(tmp_path, "with", 0)).read_bytes()) == 0
+
+
+def test_the_styles_tell_the_page_what_is_configured(client):
+    configure('face-recognition = "off"\ncaptions = "stylize"')
+    defaults = {style["name"]: style["defaults"] for style in client.get("/api/styles").json()}
+    assert {values["face_recognition"] for values in defaults.values()} == {"off"}
+    assert defaults["anime"]["captions"] == "stylize"
+
+
+def test_an_invalid_variable_is_named_by_the_preview(client, tmp_path, monkeypatch):
+    monkeypatch.setenv("SCENIVID_FACE_RECOGNITION", "no")
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=2))
+    answer = client.post("/api/stills", json={"source": source, "style": "none"})
+    assert answer.status_code == 422 and "SCENIVID_FACE_RECOGNITION" in answer.json()["error"]
+    assert client.get("/api/styles").status_code == 200
