@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -19,6 +20,10 @@ from scenivid.engine import session as session
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
+from scenivid.pixels import Clip
+from scenivid.stages.frame import Frame
+from scenivid.stages.interpolate.hold import hold_drawing
+from scenivid.stages.overlays.tracking import Overlays
 from scenivid.stages.shots import SegmentLengths
 
 pytestmark = pytest.mark.torch
@@ -106,6 +111,18 @@ def test_subtitles_and_a_crosshair_stay_in_place_while_the_camera_pans() -> None
         shown = 255 - made.pixels.astype(float)
         assert ((shown[..., 1] > 205) != fixed).sum() < 0.03 * fixed.sum()  # neither moved nor doubled
         assert np.abs(shown - now)[far].mean() < 2.5
+
+
+def test_a_held_frame_leaves_the_matte_of_the_overlays_in_place() -> None:
+    logo = np.zeros((80, 120), np.uint8)
+    logo[30:50, 40:60] = 255
+    drawing = Clip(np.stack([logo] * 3)[None], (Fraction(0),))
+    view = np.array([[1, 0, 0.05], [0, 1, 0], [0, 0, 1]])
+    choice = SimpleNamespace(camera=SimpleNamespace(view=view), fixed_edges=None)
+    for overlays, stays in ((Overlays(logo, logo), True), (Overlays(logo, 0 * logo), False)):
+        held = Frame(drawing, 1, choice=choice, overlays=(overlays,))
+        (result,) = hold_drawing([held], Frame(drawing, 0, result=drawing), None)
+        assert np.array_equal(result.array, drawing.array) == stays
 
 
 def test_a_held_frame_has_no_dark_or_transparent_edge() -> None:

@@ -16,8 +16,8 @@ import numpy as np
 from scenivid.imaging.filters import box_blur
 from scenivid.imaging.planes import Plane, Planes, State
 from scenivid.motion.camera import Camera, fit_camera
+from scenivid.motion.fixed_edges import Mask, find_fixed_edges
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.overlays import Mask, static_overlays
 from scenivid.motion.planes import FlowMatch, MotionAnalyser, MotionFrame
 from scenivid.stages.analyse.content import Content
 
@@ -51,8 +51,8 @@ class FrameChoice:
     """The flow to the last key frame, for deflickering; key frames only."""
     camera: Camera | None = None
     """The camera's motion since the last key frame; with `--twos` only."""
-    overlays: Mask | None = None
-    """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
+    fixed_edges: Mask | None = None
+    """What stays in place on the screen while a drawing is held; see `find_fixed_edges`."""
     changes: Plane | None = None
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
     is_calm: bool = False
@@ -173,8 +173,8 @@ class TwosSelector(FrameSelector):
         holds = pair.distance < frames or pair.elapsed_s < Fraction(frames, _MAX_RATE_HZ)
         if pair.key_source is None or not holds:
             return None
-        overlays = static_overlays(pair.source.luma, pair.key_source.luma, camera.view)
-        return replace(choice, camera=camera, overlays=overlays)
+        fixed_edges = find_fixed_edges(pair.source.luma, pair.key_source.luma, camera.view)
+        return replace(choice, camera=camera, fixed_edges=fixed_edges)
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
         return replace(super()._complete(pair, choice, key), camera=pair.camera())

@@ -10,13 +10,17 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.filters import square_kernel
+from scenivid.imaging.planes import cv
 from scenivid.motion.camera import Homography, in_pixels
-from scenivid.motion.overlays import Mask
+from scenivid.motion.fixed_edges import Mask
 from scenivid.pixels import Clip, Pixels, StoredClip
 from scenivid.stages.frame import Frame
 
 _Drawing = tuple[Clip | StoredClip, Homography]
 """A drawing, and the homography from a held frame to it."""
+_OVERLAY_MARGIN = 2
+"""How far the lines that a style draws around an overlay reach, in pixels of its matte."""
 _STRIP_MARGIN = 1.2
 """Factor by which uncovered strips are widened, since perspective can bow an edge outwards."""
 
@@ -32,7 +36,20 @@ def _hold(frame: Frame, previous: Frame, following: Frame | None) -> Clip | Stor
     drawings = [(previous.result, view)]
     if following and following.choice and following.choice.camera and following.result is not None:
         drawings.append((following.result, np.linalg.inv(following.choice.camera.view) @ view))
-    return _warp_drawings(frame.source, drawings, frame.choice.overlays)
+    return _warp_drawings(frame.source, drawings, _find_fixed(frame, view))
+
+
+def _find_fixed(frame: Frame, view: Homography) -> Mask | None:
+    """Where a drawing isn't warped: on overlays, and where the camera's motion would put their copies."""
+    assert frame.choice
+    edges = frame.choice.fixed_edges
+    (overlays,) = frame.overlays or (None,)
+    if overlays is None or not overlays.fixed.any():
+        return edges
+    height, width = overlays.fixed.shape
+    fixed = cv.dilate(overlays.fixed, square_kernel(_OVERLAY_MARGIN))
+    fixed = cv.max(fixed, _warp_region(fixed[None], view, slice(0, height), slice(0, width))[0])
+    return np.asarray(fixed if edges is None else cv.max(fixed, cv.resize(edges, (width, height))))
 
 
 def _warp_drawings(

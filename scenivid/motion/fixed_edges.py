@@ -1,4 +1,8 @@
-"""Finds overlays that are fixed to the screen while the camera moves: subtitles, logos, a game's counters."""
+"""Finds edges that are fixed to the screen while the camera moves, for `--twos`.
+
+The matte of the overlays knows letters and logos by their look. A game's crosshair, gauges and panels can
+look like anything, so only their motion reveals them.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,7 @@ _MARGIN_PX = 2
 """How far the lines that a style draws around an overlay reach."""
 
 
-def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
+def find_fixed_edges(now: Plane, before: Plane, view: Homography) -> Mask | None:
     """Where `before` must stay in place when the camera's motion moves it onto `now`.
 
     That is on overlays, and where the motion would put their copies.
