@@ -1,6 +1,5 @@
 """Burnt-in captions come from the source, and signs stay painted."""
 
-import cv2
 import numpy as np
 import pytest
 from keyframes.puppets import Puppet, draw_source, paint, where
@@ -21,7 +20,7 @@ def write(image, words, left=60):
 def find(frames):
     finder = CaptionFinder()
     for frame in frames:
-        finder.add(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY))
+        finder.add(frame)
     return {(caption.first, caption.end) for caption in finder.finish()}
 
 

@@ -1,8 +1,8 @@
 """Finds burnt-in captions, which belong to neither a plate nor a cel.
 
-A caption is a row of thin, even strokes that keep their pixels from frame to frame. So is a sign before a
-tripod. A row therefore counts only if it is independent of the image around it: it stays while that moves,
-or it appears or vanishes at once while that stays. Sizes are fractions of the frame's shorter side.
+The overlay network finds lettering, but can't tell a caption from a sign before a tripod, which must
+stay painted. A row of it therefore counts only if it is independent of the image around it: it stays while
+that moves, or it appears or vanishes at once while that stays.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -20,36 +21,35 @@ from scenivid.imaging.windows import find_window
 from scenivid.keyframe_rendering.cels.layout import Caption
 from scenivid.keyframe_rendering.cels.mesh import Size
 from scenivid.keyframe_rendering.correspondences import Mask
-from scenivid.keyframes.cels.masks import grow, keep_touching
+from scenivid.keyframe_rendering.flow import to_grey
+from scenivid.keyframes.cels.masks import grow, split_areas
+from scenivid.keyframes.frame import resize_image
+from scenivid.perception.overlays import network_size, overlay_network
 from scenivid.pixels import Bitmap
 
-_STROKE = 0.012
-"""Half the width of the boldest stroke."""
-_HEIGHTS = (0.018, 0.2)
-"""Of a row."""
+_LIKELY = 0.5
+_CERTAIN = 0.95
+"""The probability of an overlay's pixels, and the median of a row's strokes. Lamps and signs have less."""
 _WORD_GAP = 0.06
-_MIN_STROKES = 6
-"""That a line through the middle of a row crosses."""
-_MIN_INK = 0.15
-"""The share of a row's box that its strokes cover."""
+"""A fraction of the frame's shorter side."""
+_MIN_AREA_PX = 40
+_MIN_STROKES = 3
+"""That a line through a row crosses. A single edge can pass the tests by chance."""
+_INK = 0.6
+_INK_PERCENTILE = 90
+"""A stroke differs from the border of its block by this share of that percentile of the block."""
+_LEADING = 0.1
+"""Lines of pixels with less ink, relative to the fullest, lie between two rows."""
 _MIN_UNCHANGED = 0.8
-"""The share of those that are the same in two frames. In a moving pattern, some are by chance."""
-_OUTLINE = 0.15
-"""The width of an outline or a shadow, divided by the row's height."""
-_INK_PERCENTILE = 75
+"""The share of a row's strokes that are the same in two frames. In a moving pattern, some are by chance."""
 _MIN_FRAMES = 3
 _SAME_WORDS = 0.8
 """The correlation from which two rows are the same."""
+_ANTIALIASING_PX = 1.5
 _PAINTED_MARGIN_PX = 2
 """By which a painting may have thickened the letters, at the planning size."""
 
 # In 8-bit levels.
-_BRIGHT = 190
-"""The least level of a light stroke. Dark strokes are sought in the negative."""
-_CONTRASTS = (60, 170)
-"""The least contrast of light strokes, and of dark ones, which captions have only on a light ground."""
-_BOX = 235
-"""The least level of a white box behind the letters, and of a black one in the negative."""
 _NOISE = 6
 """The mean difference that compression causes."""
 _SAME = 16
@@ -60,26 +60,28 @@ _CHANGED = 40
 _LASTS = 0.12
 """Of a row's strokes, while it lasts."""
 _SWITCHED = 0.2
-"""Of its letters, when it is switched."""
+"""The same when it is switched."""
 _MOVED = 0.06
 """Of the image above it, and of that below it, if they have moved."""
 _INDEPENDENT = 8.0
 """The factor by which that exceeds the change of its strokes."""
 _CALM = 0.3
-"""The most that a switch may change around the letters, divided by what it changes on them."""
+"""The most that a switch may change around the letters, divided by what it changes on its strokes."""
+
+_Window = tuple[slice, slice]
 
 
 @dataclass(eq=False)
 class _Row:
     """A row of strokes that has lasted until the latest frame. The arrays cover its `window`."""
 
-    window: tuple[slice, slice]
+    window: _Window
     first: int
     image: Bitmap
     """The luma in which it was found."""
     strokes: Mask
     letters: Mask
-    """With room for their outline."""
+    """Its matte in that frame, which includes outlines and boxes."""
     drift: Bitmap
     """The largest difference from `image` so far."""
     switch: float = 0.0
@@ -100,10 +102,10 @@ class _Row:
         """Compare two adjacent frames, of which the second shows it."""
         difference = cv.absdiff(without[self.window], shown[self.window])
         around = min(difference[side].mean() for side in self._list_sides())
-        change = self._measure_change(difference, self.letters)
+        change = self._measure_change(difference, self.strokes)
         if (
             change > _SWITCHED
-            and around < _CALM * difference[self.letters].mean()
+            and around < _CALM * difference[self.strokes].mean()
             and not self._is_in(without)
         ):
             self.switch = max(self.switch, change)
@@ -120,13 +122,9 @@ class _Row:
         return self.first == other.first and all(a.start < b.stop and b.start < a.stop for a, b in spans)
 
     def cut_out(self) -> Mask:
-        """Return its letters, with their outline or their box."""
+        """Return its letters, without what has passed behind them."""
         steady = self.drift <= _CHANGED
-        strokes = self.strokes & steady
-        ground = np.median(self.image[self.letters & ~self.strokes])
-        is_box = max(ground, 255 - ground) > _BOX
-        box = keep_touching(is_box & steady & (abs(self.image - ground) <= _SAME), self.letters)
-        return grow(strokes, 1.5) | (self.letters & steady) | box
+        return grow(self.strokes & steady, _ANTIALIASING_PX) | (self.letters & steady)
 
     @cached_property
     def _edges(self) -> Bitmap:
@@ -151,27 +149,34 @@ class CaptionFinder:
     """Examines the frames of a shot in order."""
 
     def __init__(self) -> None:
+        """Raises like `overlay_network`."""
+        self._network = overlay_network()
         self._recent: list[Bitmap] = []
         self._count = 0
         self._rows: list[_Row] = []
         self._captions: list[Caption] = []
 
-    def add(self, grey: Bitmap) -> None:
-        """Examine the luma of the next frame."""
+    def add(self, image: Bitmap) -> None:
+        """Examine the next frame, as RGB."""
+        image = resize_image(image, network_size(image.shape[0], image.shape[1]))
+        grey = to_grey(image)
         if self._recent:
             previous = self._recent[-1]
             self._close([row for row in self._rows if not row.follow(grey, previous)])
-            unchanged = cv.absdiff(grey, previous) <= _SAME
+            probability = self._network(np.divide(np.moveaxis(image, 2, 0), 255, dtype=np.float32))
+            matte = probability > _LIKELY
             for row in self._rows:
-                unchanged[row.window] &= ~row.letters
-            for luma, contrast in zip((grey, 255 - grey), _CONTRASTS, strict=True):
-                for window, strokes, letters in _find_rows(luma, contrast, unchanged):
-                    image = previous[window].copy()
-                    row = _Row(
-                        window, self._count - 1, image, strokes, letters, cv.absdiff(grey[window], image)
-                    )
-                    row.check_switch(self._recent[0], previous)
-                    self._rows.append(row)
+                matte[row.window] &= ~row.letters
+            difference = cv.absdiff(grey, previous)
+            for window, strokes, letters in _find_rows(grey, matte, difference <= _SAME):
+                if np.median(probability[window][strokes]) < _CERTAIN:
+                    continue
+                first = self._count - 1
+                row = _Row(
+                    window, first, previous[window].copy(), strokes, letters, difference[window].copy()
+                )
+                row.check_switch(self._recent[0], previous)
+                self._rows.append(row)
         self._recent = [*self._recent[-1:], grey]
         self._count += 1
 
@@ -186,7 +191,7 @@ class CaptionFinder:
         for row in ended:
             if any(row.accompanies(other) for other in proven):
                 margins = [
-                    (one.start, side - one.stop)
+                    (one.start, max(side - one.stop, 0))
                     for one, side in zip(row.window, self._recent[0].shape, strict=True)
                 ]
                 self._captions.append(Caption(row.first, self._count, row.cut_out(), np.array(margins)))
@@ -201,37 +206,41 @@ def _measure_edges(luma: Bitmap) -> Bitmap:
     return np.asarray(cv.morphologyEx(luma, cv2.MORPH_GRADIENT, square_kernel(1)))
 
 
-def _find_rows(
-    luma: Bitmap, contrast: int, unchanged: Mask
-) -> Iterator[tuple[tuple[slice, slice], Mask, Mask]]:
-    """Yield the window, the strokes and the letters of each row of light, unchanged strokes."""
-    side = min(luma.shape)
-    thin = cv.morphologyEx(luma, cv2.MORPH_TOPHAT, square_kernel(_STROKE * side)) > contrast
-    light = thin & (luma >= _BRIGHT)
-    ink = light & unchanged
-    gap = round(_WORD_GAP * side) | 1
-    joined = cv.morphologyEx(ink.view(np.uint8), cv2.MORPH_CLOSE, np.ones((1, gap), np.uint8))
-    solid = cv.morphologyEx(joined, cv2.MORPH_OPEN, np.ones((int(_HEIGHTS[0] * side) | 1, gap), np.uint8))
-    for outline in cv.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]:
-        left, top, width, height = cv.boundingRect(outline)
-        box = np.s_[top : top + height, left : left + width]
-        body = ink[box]
-        crossings = np.median((body[:, 1:] & ~body[:, :-1]).sum(1))
-        if height > _HEIGHTS[1] * side or crossings < _MIN_STROKES or body.mean() < _MIN_INK:
-            continue
-        if body.sum() < _MIN_UNCHANGED * light[box].sum():
-            continue
-        # A short word has too few strokes to be found by itself.
-        columns = grow(ink[top : top + height].mean(0, keepdims=True) > 0.5, height)
-        middle = abs(np.arange(luma.shape[1]) - left - width / 2)[None] < width / 2 + height
-        first, last = np.flatnonzero(keep_touching(columns | middle, middle))[[0, -1]]
-        window = np.s_[max(top - height, 0) : min(top + 2 * height, len(luma)), first : last + 1]
-        # Ascenders, descenders and punctuation lie beyond the body.
-        lines = np.arange(window[0].start, window[0].stop)[:, None]
-        is_near = abs(lines - top - height / 2) < height
-        # All letters have one level, unlike the highlights of the scene around them.
-        level = np.percentile(luma[box][body], _INK_PERCENTILE)
-        strokes = (
-            ink[window] & is_near & grow(ink[window] & (luma[window] >= level - _SAME), _OUTLINE * height)
-        )
-        yield window, strokes, grow(strokes, max(_OUTLINE * height, 2))
+def _find_rows(luma: Bitmap, matte: Mask, unchanged: Mask) -> Iterator[tuple[_Window, Mask, Mask]]:
+    """Yield the window, the strokes and the letters of each unchanged row of a matte."""
+    gap = np.ones((1, round(_WORD_GAP * min(luma.shape)) | 1), np.uint8)
+    for area in split_areas(cv.morphologyEx(matte.view(np.uint8), cv2.MORPH_CLOSE, gap), _MIN_AREA_PX):
+        block = area & matte
+        ink = _find_ink(luma, block)
+        for lines, height in _split_rows(ink):
+            letters = np.zeros_like(block)
+            letters[lines] = block[lines]
+            window = find_window(letters, margin=height)
+            own = (ink & letters)[window]
+            strokes = own & unchanged[window]
+            if strokes.sum() >= _MIN_UNCHANGED * own.sum() and _count_strokes(strokes) >= _MIN_STROKES:
+                yield window, strokes, letters[window]
+
+
+def _count_strokes(strokes: Mask) -> float:
+    """The number that a typical line through a row crosses. The row must not be empty."""
+    return float(np.median((strokes[:, 1:] & ~strokes[:, :-1]).sum(1)[strokes.any(1)]))
+
+
+def _find_ink(luma: Bitmap, block: Mask) -> Mask:
+    """The strokes in a block of the matte, which also covers some of the image between them."""
+    ink = np.zeros_like(block)
+    contrast = abs(luma[block] - np.median(luma[block & ~grow(block, -1)]))
+    ink[block] = contrast >= _INK * np.percentile(contrast, _INK_PERCENTILE)
+    return ink
+
+
+def _split_rows(ink: Mask) -> Iterator[tuple[slice, int]]:
+    """Divide the lines of a frame among the rows of a block, and yield each share with its row's height."""
+    widths = ink.sum(1)
+    tops, bottoms = (
+        np.flatnonzero(np.diff(widths > _LEADING * widths.max(), prepend=0, append=0)).reshape(-1, 2).T
+    )
+    borders = [0, *(bottoms[:-1] + tops[1:]) // 2, len(ink)]
+    for (start, stop), height in zip(pairwise(borders), bottoms - tops, strict=True):
+        yield slice(start, stop), int(height)

@@ -84,6 +84,8 @@ class Footage:
         """Return the matte of a frame's people, animals and what they hold, 0 to 1."""
         self.confidence = lru_cache(_CACHED_FRAMES)(lambda number: measure_texture(self.image(number)))
         """Return how observable motion is in a frame, 0 to 1."""
+        self._estimator = EstimateMatte(self.size, pixel_aspect, allow_bf16=True)
+        self._matted = 0
         brightest = resize_image(to_grey(painting), self.size) // 2
         total_luma = 0.0
         finder = CaptionFinder()
@@ -93,7 +95,7 @@ class Footage:
                 self._keep_detail(number, image)
             self._save(str(number), small := resize_image(image, self.size))
             self.thumbnails.append(index_thumbnail(small))
-            finder.add(limit_detail(to_grey(image)))
+            finder.add(image)
             grey = to_grey(small)
             np.maximum(brightest, grey, out=brightest)
             total_luma += float(grey.mean())
@@ -107,8 +109,6 @@ class Footage:
         """Where the frame has black bars, [h, w]."""
         self._brighten = brightening_curve(total_luma / len(self.times))
         self.cache = open_cache(self.bars.tobytes())
-        self._estimator = EstimateMatte(self.size, pixel_aspect, allow_bf16=True)
-        self._matted = 0
 
     def __len__(self) -> int:
         return len(self.times)

@@ -48,7 +48,7 @@ from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.machine.atomic import output_errors
 from scenivid.pixels import Bitmap
 
-CELS_VERSION = 5
+CELS_VERSION = 6
 """Raise this when the planning or the choice of the method changes, so that cached shots aren't reused."""
 _PASSES = 8
 """Steps of progress for each frame, of which reading it is the first. Slow passes count twice."""
