@@ -45,9 +45,9 @@ def canvas(rgb):
     return Canvas.of(Clip(np.ascontiguousarray(as_bytes(rgb).transpose(2, 0, 1))[None], (Fraction(0),)))
 
 
-def draw_layer(layer, rgb):
+def draw_layer(layer, rgb, overlays=None):
     """A layer's result on one unstylized image, and its notes."""
-    scene = Scene(canvas(rgb), canvas(rgb))
+    scene = Scene(canvas(rgb), canvas(rgb), overlays=overlays)
     layer(scene)
     return scene.result.read(), scene.outcomes.notes
 

@@ -35,7 +35,7 @@ def identify_models(
         from scenivid.perception import sky
 
         files["sky-segmenter"] = sky.WEIGHTS
-    if settings.captions == "keep":
+    if settings.captions == "keep" or settings.effects.sky is not None:
         from scenivid.perception import overlays
 
         files["overlay-matte"] = overlays.WEIGHTS

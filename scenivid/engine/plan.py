@@ -112,7 +112,7 @@ class Plan:
     @property
     def overlays(self) -> bool:
         """Whether each frame gets a matte of its captions and logos."""
-        return self.keeps_captions or self.schedule.kind == "inbetweens"
+        return self.keeps_captions or self.effects.sky is not None or self.schedule.kind == "inbetweens"
 
     @property
     def layered(self) -> bool:

@@ -17,6 +17,7 @@ from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.expose import Expose
 from scenivid.stages.frame import Frame
+from scenivid.stages.overlays.stage import FindOverlays
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import ShotTracker
 
@@ -34,7 +35,8 @@ class ShotAnalyser:
         models = face_models([], allow_face_models(request.settings)) if plan.effects.faces else None
         self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
         self._survey = request.shot.survey
-        self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
+        stages = analysis_stages(request, plan, backend, Dis(), self._persons)
+        self._stages = [stage for stage in stages if not isinstance(stage, FindOverlays)]  # only for drawing
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects, read_later_frames(request))
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]

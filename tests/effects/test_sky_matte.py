@@ -3,16 +3,23 @@
 import cv2
 import numpy as np
 import pytest
-from landscapes import blue_sky, by_colour, canvas, draw_layer, landscape
+from landscapes import as_bytes, blue_sky, by_colour, canvas, draw_layer, landscape
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.matte import sky_matte
+from scenivid.perception.overlays import overlay_network
 from scenivid.perception.sky import SkyDetection
+from scenivid.stages.overlays.tracking import track_overlays
 
 
-def matte_of(rgb, probability, stylized=None):
-    scene = Scene(canvas(rgb), canvas(rgb if stylized is None else stylized))
+def overlays_of(rgb):
+    probability = overlay_network()(np.moveaxis(rgb, 2, 0))
+    return track_overlays(None, as_bytes(rgb[..., 1]), probability, None, None).overlays.opacity
+
+
+def matte_of(rgb, probability, stylized=None, overlays=None):
+    scene = Scene(canvas(rgb), canvas(rgb if stylized is None else stylized), overlays=overlays)
     return sky_matte(scene, cv2.resize(probability, scene.small.shape[1::-1])).alphas[0]
 
 
@@ -78,7 +85,7 @@ def test_poles_and_white_titles_stay_in_front_of_the_sky():
         np.zeros((360, 640), np.uint8), "HELLO", (60, 80), cv2.FONT_HERSHEY_SIMPLEX, 1.2, 255, 3
     )
     rgb[cv2.dilate(letters, None) > 0], rgb[letters > 128] = 0.4, 1
-    night, _ = draw_layer(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb)
+    night, _ = draw_layer(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb, overlays_of(rgb))
     stroke = cv2.erode(letters, None) > 128
     assert min(np.median(night[stroke][:, 0]), np.median(night[20:100, 505, 0])) > 1.5 * np.median(
         night[20:100, 400, 0]
@@ -95,9 +102,30 @@ def test_titles_and_logos_of_any_colour_stay_but_a_cloud_goes(colour):
     cv2.ellipse(cloud, (380, 110), (60, 22), 0, 0, 360, 255, -1)
     for mask, paint in ((cv2.GaussianBlur(cloud, (0, 0), 1.5), 0.95), (title, np.float32(colour))):
         rgb += mask[..., None] / np.float32(255) * (paint - rgb)
-    alpha = matte_of(rgb, probability)[:150]
+    alpha = matte_of(rgb, probability, overlays=overlays_of(rgb))[:150]
     assert alpha[title[:150] == 255].mean() < 0.03
     assert alpha[:, 300:460].min() > 0.9 and alpha[title[:150] == 0].mean() > 0.99
+
+
+def test_an_overlay_is_cut_from_its_wider_matte_without_a_halo():
+    rgb, _ = blue_sky()
+    probability = by_colour(rgb).sky
+    title = cv2.putText(np.zeros((360, 640), np.uint8), "Summer", (40, 70), 0, 1.5, 255, 5)
+    rgb += cv2.GaussianBlur(title, (0, 0), 1.2)[..., None] / np.float32(255) * 0.08  # as soft as a cloud
+    strokes, near = (grow(title, np.ones((5, 5)))[:150] > 0 for grow in (cv2.erode, cv2.dilate))
+    overlays = cv2.resize(cv2.dilate(title, np.ones((15, 15))), (320, 180))
+    alpha = matte_of(rgb, probability, overlays=overlays)[:150]
+    assert alpha[strokes].mean() < 0.03 and alpha[~near].min() > 0.95
+    assert matte_of(rgb, probability)[:150][strokes].mean() > 0.9
+
+
+def test_a_white_bird_stays_although_it_is_no_overlay():
+    rgb, _ = blue_sky()
+    probability = by_colour(rgb).sky
+    wings = np.array([(286, 60), (294, 65), (300, 74), (306, 65), (314, 60)])
+    bird = cv2.polylines(np.zeros((360, 640), np.uint8), [wings], False, 1, 3) > 0
+    rgb[bird] = 1
+    assert matte_of(rgb, probability)[:150][bird[:150]].mean() < 0.03
 
 
 def test_a_narrow_gap_between_two_towers_is_sky():

@@ -21,7 +21,7 @@ from scenivid.weights import wheel
     [
         ({}, set()),
         ({"style": "ink", "layers": "on"}, {"people-parser"}),
-        ({"sky": "day", "only": "people"}, {"sky-segmenter", "people-parser"}),
+        ({"sky": "day", "only": "people"}, {"sky-segmenter", "overlay-matte", "people-parser"}),
     ],
 )
 def test_a_chain_names_its_models(options, names):

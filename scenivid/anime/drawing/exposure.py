@@ -269,7 +269,10 @@ def white_balance(light: Light, amount: float) -> tuple[Field, ...]:
 
 
 def _find_titles(rgb: Field) -> Field:
-    """1 around white lettering, at a coarse size: dense white strokes that belong to no larger white area."""
+    """1 around white lettering, at a coarse size: dense white strokes that belong to no larger white area.
+
+    The matte of the overlays can't serve here: `ink` and exported ONNX graphs are metered without one.
+    """
     levels = shrink(_grade_whites(tuple(split(rgb))), 2)
     cover, pale = split(resize_to(gaussian_filter(levels, 1.0), _TITLE_GRID))
     solid = ramp(erode(cover, _TITLE_STROKE), *_TITLE_SOLID)

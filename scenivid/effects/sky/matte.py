@@ -15,8 +15,9 @@ import cv2
 import numpy as np
 
 from scenivid.effects.scene import Scene
+from scenivid.effects.sky.cutting import keep_overlays
 from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
-from scenivid.effects.sky.titles import keep_titles
+from scenivid.effects.sky.shapes import keep_shapes
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import square_kernel, to_uint8
@@ -200,9 +201,11 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     top = edge.rows(height).start
     alpha = array_module(result.luma).ones_like(result.luma[:rows])
     alpha[top:] = _cut_edge(result, without_lines[top:], key, colour, edge)[: rows - top]
+    if scene.overlays is not None:
+        keep_overlays(alpha, scene.source, scene.overlays)
     coarse_size = chroma_rows, result.chroma.shape[2]
     coarse = resize(alpha, coarse_size)
-    if keep_titles(alpha, coarse, scene.source, filmed[:rows]):
+    if keep_shapes(alpha, coarse, scene.source, filmed[:rows]):
         coarse = resize(alpha, coarse_size)
     return SkyMatte((alpha, coarse), colour, drawn)
 

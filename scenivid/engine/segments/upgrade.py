@@ -40,12 +40,12 @@ from scenivid.video.reading.settings import ReadSettings
 CONVERTED_TO = "converted_to"
 """The resolved setting of a run whose stages get converted frames as planes."""
 _UNCHANGED_SINCE = {
-    "cels": 8,
+    "cels": 13,
     "flats": 13,
     "faces": 13,
     "only": 7,
     "onnx": 6,
-    "sky": 12,
+    "sky": 13,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""

@@ -92,7 +92,7 @@ def _stop_in_release(folder, settings, drawing, **stored):
         ({"style": "anime", "sky": "keep"}, 13),
         ({"style": "anime", "faces": "keep", "sky": "keep"}, 13),
         ({"only": "people"}, 7),
-        ({"sky": "day"}, 12),
+        ({"sky": "day"}, 13),
         ({"glow": 0.5}, 1),
         ({"style": "none"}, 1),
     ],
