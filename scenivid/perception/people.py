@@ -39,6 +39,9 @@ PALM_SIDE = 192
 HAND_SIDE = 224
 _LANDMARKER_SIDE = 256
 
+_HAND_DEPTH_SCALE = 0.4
+"""MediaPipe's `normalize_z`: the hand model's depth is this share of that in pixels."""
+
 YUNET_MULTIPLE = 32
 """YuNet takes any height and width that are multiples of this."""
 _YUNET_STRIDES = (8, 16, 32)
@@ -157,7 +160,7 @@ class PeopleModels:
     def hand(self, image: Array) -> tuple[Array, float]:
         """The landmarks of the upright hand in a square image, [21, 3], and the score that it is one."""
         points, score, *_ = self._run(_HAND, image)
-        return points.reshape(-1, 3) / HAND_SIDE, float(score.ravel()[0])
+        return points.reshape(-1, 3) / (1, 1, _HAND_DEPTH_SCALE) / HAND_SIDE, float(score.ravel()[0])
 
     def selfie(self, image: Array) -> Array:
         """The mask of the people in a square image, [h, w]."""
