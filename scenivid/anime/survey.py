@@ -13,6 +13,7 @@ from math import inf
 import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.dissolves import drop_mixed_views
 from scenivid.anime.faces.cast import NO_ROLE, Role
 from scenivid.anime.faces.design_choice import choose_design
 from scenivid.anime.faces.palette import iris_colour
@@ -88,6 +89,7 @@ class Survey:
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:
         """Group the views into people, of whom the most prominent come first."""
+        views = drop_mixed_views(views)
         reaches, faded = _follow_heads(views)
         views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
         indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
@@ -208,7 +210,8 @@ def _weigh(view: FaceView) -> float:
 
 def _enrol(views: Sequence[FaceView]) -> RosterEntry:
     accessories = Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
-    return RosterEntry(tuple(view.appearance for view in views), accessories)
+    is_shown_twice = len({view.time_s for view in views}) < len(views)
+    return RosterEntry(tuple(view.appearance for view in views), accessories, is_shown_twice)
 
 
 def _decide_role(views: Sequence[FaceView]) -> Role:

@@ -19,9 +19,9 @@ from scenivid.anime.survey import Survey
 from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.model_files import allow_face_models
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
-from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import Person
@@ -29,7 +29,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 
 _ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it may lose these choices"}
-"""What becomes of each option's face if it returns after the search was given up."""
+"""What becomes of each option's face where it isn't confirmed."""
 
 
 @dataclass(frozen=True)
@@ -41,12 +41,7 @@ class _Target:
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
     role: int | None = None
-    """Set by `assign_roles`. It stays None for a kept face that the survey has missed."""
-
-    def is_at(self, seen: Sighting, person: Person) -> bool:
-        """Whether a person is this face, and not somebody else between two undetected cuts."""
-        is_other = seen.is_replaced and person.role not in (None, self.role)
-        return not is_other and seen.is_same_face(FacePlace.around(person.place))
+    """Set by `assign_roles`. A kept face has none."""
 
 
 @dataclass(frozen=True)
@@ -77,7 +72,9 @@ class ChosenFaces:
                 )
             point = FacePoint.parse(text, settings.start)
             try:
-                path = cache.face_path(reader.info.path, point, settings.reading, settings.lut)
+                path = cache.face_path(
+                    reader.info.path, point, settings.reading, settings.lut, allow_face_models(settings)
+                )
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc
             return _Target(option, path, reader.info.start)
@@ -95,16 +92,12 @@ class ChosenFaces:
     def assign_roles(
         self, survey: Survey, models: PeopleModels, parser: Parser
     ) -> tuple[ChosenFaces, Survey]:
-        """Find each point's person in a survey, and add the characters that it has missed."""
-        kept = [
-            replace(one, role=match_person(survey.roster, one.path.read_appearance(models, parser)).person)
-            for one in self.kept
-        ]
+        """Find each character's person in a survey, and add the characters that it has missed."""
         characters = []
         for target, choices in self.characters:
             survey, role = survey.include(target.path.read_appearance(models, parser))
             characters.append((replace(target, role=role), choices))
-        return replace(self, kept=kept, characters=characters), survey
+        return replace(self, characters=characters), survey
 
     def choose_for_role(self, role: int) -> CharacterChoices:
         """The choices for a person, outside the shots of the points."""
@@ -118,23 +111,34 @@ class ChosenFaces:
             pts: the frame's timestamp in the source, in seconds.
             everybody: all persons of that frame.
         """
-        if any((seen := self._find(target, pts)) and target.is_at(seen, person) for target in self.kept):
+        place = FacePlace.around(person.place)
+        if any((seen := self._find(target, pts)) and seen.is_same_face(place) for target in self.kept):
             return None
         by_role, by_path = [], []
         for target, choices in self.characters:
             seen = self._find(target, pts) if self._needs_path(target, pts, everybody) else None
-            if seen is None and target.role == person.role:
-                by_role.append(choices)
-            elif seen is not None and target.is_at(seen, person):
+            if seen is not None and seen.is_same_face(place):
                 by_path.append(choices)
+            elif target.role == person.role and not self._is_overruled(target, seen, everybody):
+                by_role.append(choices)
         return reduce(or_, by_role + by_path, self.everyone)
 
     def _needs_path(self, target: _Target, pts: Fraction, everybody: Sequence[Person]) -> bool:
         """Whether two points compete for a role, or the roles may be wrong close to the point."""
-        if sum(other.role == target.role for other, _ in self.characters) > 1:
+        if self._is_contested(target):
             return True
         is_alone = [one.role for one in everybody] == [target.role]
         return not is_alone and target.path.is_near(pts - target.origin_s)
+
+    def _is_contested(self, target: _Target) -> bool:
+        return sum(other.role == target.role for other, _ in self.characters) > 1
+
+    def _is_overruled(self, target: _Target, seen: Sighting | None, everybody: Sequence[Person]) -> bool:
+        """Whether the path shows that another face with the target's role is no mirror image."""
+        if seen is None or seen.is_hidden or seen.doubted_s is not None:
+            return False
+        roles = [one.role for one in everybody if seen.is_same_face(FacePlace.around(one.place))]
+        return self._is_contested(target) or target.role not in roles
 
     def _find(self, target: _Target, pts: Fraction) -> Sighting | None:
         """The face in this frame, with a note if it was lost within its shot."""

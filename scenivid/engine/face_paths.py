@@ -10,7 +10,7 @@ import logging
 import time
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from functools import partial
@@ -29,13 +29,14 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.faces.chosen_face import ChosenFace, TrackedFrame
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
-from scenivid.perception.faces.identity import ChosenFace, read_appearance
+from scenivid.perception.faces.identity import Identity, Verdict
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker, is_same_size
 from scenivid.perception.people import PeopleModels
-from scenivid.perception.people_parser import Parser
+from scenivid.perception.people_parser import Parser, people_parser
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import thumbnail
@@ -60,6 +61,8 @@ _SAME_PLACE = 0.35
 """Radii by which two trackers may disagree about a face."""
 _LONGEST_ABSENCE_S = 1.25
 """Time for which a hidden face is looked for. The margin over a second lets the detector find it again."""
+_DISSOLVE_S = 1.0
+"""Time before a dissolve is noticed in which the next person may already show."""
 _NEAR_S = 4
 """Time on either side of a point within which tracking doesn't delay a preview much."""
 _REPORT_FRAMES = 100
@@ -89,6 +92,10 @@ class FacePlace:
         """From the centre, in radii."""
         return hypot((point.x - self.x) / self.radius_x, (point.y - self.y) / self.radius_y)
 
+    def is_close(self, other: FacePlace) -> bool:
+        """Whether the two circles overlap."""
+        return self.distance(other) < 1 + other.radius_y / self.radius_y
+
     def is_same_face(self, other: FacePlace) -> bool:
         return self.distance(other) < 1 and is_same_size(other.radius_y, self.radius_y)
 
@@ -101,13 +108,17 @@ class Sighting:
     """Seconds after the source's first frame."""
     place: FacePlace
     others: tuple[FacePlace, ...] = ()
-    """The faces that are known to be other people's. One of them may be hiding it."""
+    """The other faces, including any that is in doubt. One of them may be hiding it."""
     lost_s: Fraction | None = None
-    """In the frame in which the search is given up, the time at which the face was last seen."""
-    is_replaced: bool = False
-    """Whether the face in its place looks different: it is covered, or a cut wasn't detected."""
+    """If the face is hidden and doesn't return, the time at which it was last seen."""
+    is_hidden: bool = False
+    """Whether `place` is only where the face was last seen, or lies on its way from there."""
+    doubted_s: Fraction | None = None
+    """If a face that may be somebody else's has appeared instead, the time at which it was last seen."""
 
     def is_same_face(self, face: FacePlace) -> bool:
+        if self.doubted_s is not None or self.lost_s is not None:
+            return False
         return self.place.is_same_face(face) and all(one.distance(face) > _SAME_PLACE for one in self.others)
 
     def between(self, first: Sighting, last: Sighting) -> Sighting:
@@ -121,16 +132,24 @@ class FaceSearch:
     """The faces in one frame of a source, each of which can be followed through its shot."""
 
     def __init__(
-        self, source: Path, time_s: Fraction, reading: ReadSettings, lut: Path | None = None
+        self,
+        source: Path,
+        time_s: Fraction,
+        reading: ReadSettings,
+        lut: Path | None = None,
+        extras: Container[str] | None = None,
     ) -> None:
         """Search the first frame that begins `time_s` or more after the source's first.
+
+        Args:
+            extras: the optional models that may be used, as in `face_models`.
 
         Raises:
             CheckpointError: the face models are missing.
             InputError: the source has no such frame.
         """
         notes: list[str] = []
-        if (models := face_models(notes)) is None:
+        if (models := face_models(notes, extras)) is None:
             raise CheckpointError(notes[0])
         self._models = models
         self._source = source
@@ -154,52 +173,58 @@ class FaceSearch:
 
     def follow(self, number: int, direction: int) -> Iterator[Sighting]:
         """Yield a face in each later (1) or earlier (−1) frame, until its shot ends or it is lost."""
+        last = Sighting(self.time_s, self.places[number])
+        recent: deque[Sighting] = deque()  # held back, since a dissolve is noticed late
+        hidden: list[Sighting] = []
+        for time_s, chosen, frame in self._track(number, direction):
+            is_found = chosen.verdict is Verdict.SAME
+            seen = [one for one in frame.tracks if not one.unseen and not (is_found and one is chosen.track)]
+            others = _places(seen, frame.source)
+            if is_found:
+                now = Sighting(time_s, FacePlace.of(chosen.track.face, frame.source.size), others)
+                recent += [*(one.between(last, now) for one in hidden), now]
+                last, hidden = now, []
+                while abs(time_s - recent[0].time_s) > _DISSOLVE_S:
+                    yield recent.popleft()
+                continue
+            if chosen.verdict is Verdict.DISSOLVED:
+                since_s = recent[0].time_s if recent else time_s
+                yield from (replace(one, doubted_s=since_s) for one in (*recent, *hidden))
+                yield Sighting(time_s, last.place, doubted_s=since_s)
+                return
+            is_doubted = chosen.verdict is not None and any(map(last.place.is_close, others))
+            doubted_s = last.time_s if is_doubted else None
+            hidden.append(Sighting(time_s, last.place, others, is_hidden=True, doubted_s=doubted_s))
+            if abs(time_s - last.time_s) > _LONGEST_ABSENCE_S:
+                break
+        yield from recent
+        yield from (replace(one, lost_s=last.time_s) for one in hidden)
+
+    def _track(self, number: int, direction: int) -> Iterator[tuple[Fraction, ChosenFace, TrackedFrame]]:
+        """Look for a face in each further frame of its shot."""
         canvas = Canvas.of(self._frame)
         first = _flow_planes(canvas)
         flow = MotionAnalyser(first.luma.shape[0], first.luma.shape[1], "dis", Effort.BRISK)
         flow.step(first, True)
         shot = ShotEnd(thumbnail(self._frame.array[0]))
-        tracks = self._tracks  # the others too, so that a face that crosses it isn't taken for it
-        track = next(one for one in tracks if one.number == number)
-        chosen = ChosenFace(track, read_appearance(track.face, canvas))
-        chosen.find(tracks, canvas, 0.0)
-        last = Sighting(self.time_s, self.places[number])
-        hidden: list[Sighting] = []
-        replaced: list[Sighting] = []
+        # The other faces are tracked too, so that one that crosses it isn't taken for it.
+        frame = TrackedFrame(self._models, people_parser(True), canvas, self._tracks, float(self.time_s))
+        track = next(one for one in frame.tracks if one.number == number)
+        chosen = ChosenFace(track, Identity.of(frame.view(track)))
+        chosen.find(frame)
         for frames, clip in enumerate(self._frames(direction), 1):
             time_s = clip.pts[0] - self._info.start
-            unseen_s = float(abs(time_s - last.time_s))
             ending = shot.check(thumbnail(clip.array[0]), float(abs(time_s - self.time_s)))
             if ending == "cut":
-                break
+                return
             canvas = Canvas.of(clip)
             tracker = FaceTracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
-            tracks = tracker.follow(tracks, search_frame(self._models, canvas, 0 if hidden else frames))
-            found, others = chosen.find(tracks, canvas, unseen_s)
-            if ending == "transition" and (found is None or chosen.has_changed(canvas)):
-                break
-            if found is not None and not chosen.is_replaced:
-                now = Sighting(time_s, FacePlace.of(found.face, canvas.size), _places(others, canvas))
-                yield from (one.between(last, now) for one in hidden + replaced)
-                yield (last := now)
-                hidden, replaced = [], []
-            elif chosen.is_replaced:  # unless it returns, a cut that wasn't detected has ended the shot
-                if unseen_s > _LONGEST_ABSENCE_S:
-                    yield from hidden
-                    yield replace(hidden[-1] if hidden else last, lost_s=last.time_s)
-                    return
-                replaced.append(Sighting(time_s, last.place, _places(others, canvas), is_replaced=True))
-            elif unseen_s > _LONGEST_ABSENCE_S:
-                yield from hidden
-                yield replace(last, time_s=time_s, others=_places(others, canvas), lost_s=last.time_s)
+            detections = search_frame(self._models, canvas, frames if chosen.verdict is Verdict.SAME else 0)
+            tracks = tracker.follow(frame.tracks, detections)
+            frame = replace(frame, source=canvas, tracks=tracks, time_s=float(time_s))
+            if chosen.find(frame) is None and ending == "transition":
                 return
-            else:  # the tracker's guess, which follows the flow
-                guess = next(
-                    (one for one in tracks if one.number == chosen.track.number and one.unseen), None
-                )
-                place = last.place if guess is None else FacePlace.of(guess.face, canvas.size)
-                hidden.append(Sighting(time_s, place, _places(others, canvas)))
-        yield from hidden
+            yield time_s, chosen, frame
 
     def _frames(self, direction: int) -> Iterator[Clip]:
         """No reader stays open between two frames, because the iterator may be left unfinished."""
@@ -233,11 +258,16 @@ class FacePath:
     """Where a chosen face is in each frame. It is tracked only as far as it is asked for; not thread-safe."""
 
     def __init__(
-        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None = None
+        self,
+        source: Path,
+        point: FacePoint,
+        reading: ReadSettings,
+        lut: Path | None = None,
+        extras: Container[str] | None = None,
     ) -> None:
         """Raise `ConfigError` if there is no face at the point, and `CheckpointError` without the models."""
         try:
-            search = FaceSearch(source, point.time_s, reading, lut)
+            search = FaceSearch(source, point.time_s, reading, lut, extras)
         except InputError as exc:
             raise ConfigError(f"{point}: {exc}") from exc
         distances = {number: place.distance(point) for number, place in search.places.items()}
@@ -286,15 +316,14 @@ class FacePath:
         return self._sightings[bisect_left(self._sightings, time_s, key=lambda one: one.time_s)]
 
     def describe_loss(self, time_s: Fraction) -> str | None:
-        """Say so if the face was lost shortly before this frame or, tracking backwards, after it."""
-        self.reach(time_s)
-        first, last = self._sightings[0], self._sightings[-1]
-        end, side = (first, "before") if time_s <= first.time_s else (last, "after")
-        if end.lost_s is None or first.time_s < time_s < last.time_s:
+        """Say so if the face is in doubt or lost in this frame, or in a nearby one at the path's end."""
+        seen = self.at(time_s) or self._sightings[0 if time_s < self.point.time_s else -1]
+        side = "before" if time_s < self.point.time_s else "after"
+        if abs(time_s - seen.time_s) > _LONGEST_ABSENCE_S:
             return None
-        if abs(time_s - end.time_s) > _LONGEST_ABSENCE_S:
-            return None
-        return f"the face is out of sight {side} {float(end.lost_s):.2f} s"
+        if seen.doubted_s is not None:
+            return f"the face may be somebody else's {side} {float(seen.doubted_s):.2f} s"
+        return None if seen.lost_s is None else f"the face is out of sight {side} {float(seen.lost_s):.2f} s"
 
 
 def tracking_size(info: VideoInfo) -> tuple[int, int]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
@@ -94,13 +94,14 @@ class ModelCache:
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
     def face_path(
-        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None = None
+        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None, extras: Collection[str]
     ) -> FacePath:
         """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
         from scenivid.engine.face_paths import FacePath
 
         return self._once(
-            (source, stat_digest(source), point, reading, lut), lambda: FacePath(source, point, reading, lut)
+            (source, stat_digest(source), point, reading, lut, frozenset(extras)),
+            lambda: FacePath(source, point, reading, lut, extras),
         )
 
     def forget_face_paths(self, only_deleted: bool = False) -> None:

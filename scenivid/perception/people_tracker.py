@@ -18,6 +18,7 @@ from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, Head, parse_head
 from scenivid.perception.faces.headwear import find_headwear
+from scenivid.perception.faces.identity import Identity, Likeness, Verdict, is_abrupt
 from scenivid.perception.faces.neighbours import exclude_neighbours
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.roster import RosterEntry, match_person
@@ -30,8 +31,6 @@ from scenivid.perception.person import HeadPlace, Person, assign_heads
 
 _LARGEST_STEP = 0.5
 """Of a `Fader` within a shot, however low the frame rate."""
-_JUMP = 1.0
-"""The `FaceTrack.surprise` from which a lost track may have been found on a neighbour."""
 _IN_DOUBT = 0.5
 """The `Accessories.doubt` from which a face is matched to the roster again."""
 _STEADY = 0.08
@@ -119,24 +118,36 @@ class PeopleTracker:
             one.track.expire() if handover.content or one.replaced else one.track
             for one in before.faces.values()
         ]
-        tracks = FaceTracker(self.models, source, motion, now.step, self.most_faces).follow(
-            tracks, detections
-        )
+        tracker = FaceTracker(self.models, source, motion, now.step, self.most_faces)
+        tracks = tracker.follow(tracks, detections)
         meshes = [one.face for one in tracks if one.has_mesh]
-        faces = {}
-        heads = {}
+        faces, heads = {}, {}
         for track in tracks:
-            parts = self._parse(before, track, meshes, source) if track.needs_parsing else None
-            seen = carry_observation(before.faces.get(track.number), track, parts)
-            heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
-            if self.examines_hats and track.number not in before.faces:
-                seen = replace(seen, headwear=find_headwear(self.parser, head))
-            faces[track.number] = observe(self.models, seen, head, handover, now.elapsed_s, now.step)
+            faces[track.number], heads[track.number] = self._observe(
+                before, now, track, meshes, source, handover, now.step
+            )
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
             for number, one in faces.items()
         }
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
+        for index, person in enumerate(persons):
+            if person.track is None or person.unseen_s or handover.flash:
+                continue
+            old = faces[person.track]
+            if checked := self._check(before, person, old, heads[person.track], now.time_s, handover):
+                persons[index] = checked
+            elif fresh := tracker.restart(
+                old.track, max(*before.faces, *faces, 0) + 1, old.track is tracks[0]
+            ):
+                meshes = [fresh.face if face is old.track.face else face for face in meshes]
+                seen, heads[fresh.number] = self._observe(before, now, fresh, meshes, source, handover, 1.0)
+                faces = {
+                    one.track.number: one for one in (seen if one is old else one for one in faces.values())
+                }
+                del heads[person.track]
+                number = max(one.number for one in (*before.persons, *persons)) + 1
+                persons[index] = self._begin_successor(number, seen, heads[fresh.number], now.time_s)
         persons = self._examine(persons, faces, heads, now)
         return replace(
             now,
@@ -145,6 +156,65 @@ class PeopleTracker:
             has_small_faces=any(one.unit < SMALLEST_UNIT for one in detections),
             heads={number: head.with_frame(_NO_FRAME) for number, head in heads.items()},
         )
+
+    def _observe(
+        self,
+        before: People,
+        now: People,
+        track: FaceTrack,
+        meshes: Sequence[Face],
+        source: Canvas,
+        handover: Handover,
+        step: float,
+    ) -> tuple[Observation, Head]:
+        parts = self._parse(before, track, meshes, source) if track.needs_parsing else None
+        seen = carry_observation(before.faces.get(track.number), track, parts)
+        head = Head(track.face, source, seen.parts, track.grid)
+        if self.examines_hats and track.number not in before.faces:
+            seen = replace(seen, headwear=find_headwear(self.parser, head))
+        for person in before.persons:
+            if person.track == track.number and person.identity:
+                handover = handover.with_content_since(person.identity.changing_s(now.time_s))
+        replaced = handover.content_share(now.elapsed_s)
+        return observe(self.models, seen, head, replaced, now.elapsed_s, step), head
+
+    def _check(
+        self, before: People, person: Person, seen: Observation, head: Head, time_s: float, handover: Handover
+    ) -> Person | None:
+        """The person to whom a face was given by its place; None if it is somebody else's.
+
+        A doubtful face keeps its track, so that nothing pops, and what is known gives way as in a dissolve.
+        """
+        identity = person.identity
+        has_resumed = not any(one.track == person.track and not one.unseen_s for one in before.persons)
+        if identity and not (has_resumed or identity.is_due(seen.track, time_s)):
+            return person
+        view = Likeness.read(self.models, head, seen.visibility.mesh.on, time_s)
+        if identity is None or handover.content:
+            return replace(person, identity=Identity.of(view))
+        is_sudden = has_resumed or is_abrupt(seen.track)
+        match identity.judge(self.models, view, is_sudden):
+            case Verdict.OTHER:
+                return None
+            case Verdict.DOUBTFUL if is_sudden and self._resembles_another(person, view):
+                return None
+            case Verdict.SAME:
+                return replace(person, identity=identity.confirm(view, is_sudden))
+            case Verdict.UNKNOWN:
+                return replace(person, identity=identity.postpone(view))
+            case _:
+                return replace(person, identity=replace(Identity.of(view), changed_s=time_s))
+
+    def _resembles_another(self, person: Person, view: Likeness) -> bool:
+        return match_person(self.roster, view.appearance, current=person.role).person not in (
+            None,
+            person.role,
+        )
+
+    def _begin_successor(self, number: int, seen: Observation, head: Head, time_s: float) -> Person:
+        place = HeadPlace.of(head.face, head.frame.size)
+        view = Likeness.read(self.models, head, seen.visibility.mesh.on, time_s)
+        return Person(number, place, seen.track.number, identity=Identity.of(view), is_successor=True)
 
     def _parse(self, before: People, track: FaceTrack, meshes: Sequence[Face], source: Canvas) -> Array:
         """A small head is enlarged if it may have a beard, whose shape the parser would miss otherwise."""
@@ -182,7 +252,8 @@ class PeopleTracker:
             known = persons[index].accessories
             if index in fresh:
                 known = known.add_view(heads[track], faces[track].track.has_mesh, now.time_s)
-            known = known.decide(now.step, afresh=faces[track].replaced > 0)
+            step = 1.0 if persons[index].is_successor else now.step
+            known = known.decide(step, afresh=faces[track].replaced > 0)
             persons[index] = replace(persons[index], accessories=known)
         return persons
 
@@ -198,7 +269,9 @@ class PeopleTracker:
     ) -> Person:
         """A person keeps their role unless the view proves that the track has passed to somebody else."""
         match = match_person(self.roster, view, taken, person.role)
-        is_open = person.role is None or bool(person.doubt) or person.role in taken
+        is_open = person.role is None or bool(person.doubt)
+        if person.role is not None and person.role in taken:
+            is_open |= not self.roster[person.role].is_shown_twice
         # A covered or blurred face may resemble nobody, or the wrong person, and is still the same.
         is_clear = seen.visibility.mesh.on and is_clear_view(head)
         if view.embedding is not None:
@@ -216,8 +289,7 @@ class PeopleTracker:
 
 def _question(person: Person, seen: Observation) -> Person:
     """Doubt what is known about somebody whose face may have become another's."""
-    has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
-    known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
+    known = person.accessories.forget(person.doubt).question(seen.replaced)
     is_interrupted = person.doubt or seen.replaced or not seen.visibility.mesh.on
     recognition = person.recognition.restart() if is_interrupted else person.recognition
     return replace(person, accessories=known, recognition=recognition)

@@ -15,6 +15,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.identity import Identity
 from scenivid.perception.faces.tracking import MOST_FACES, is_same_size
 from scenivid.perception.matte import Matte
 
@@ -40,9 +41,6 @@ _LARGEST_REACH = 8.0
 _SAME_HEAD = 1.5
 """Two heads are farther apart than this, even cheek to cheek."""
 
-_SOMEBODY_ELSE_S = (0.8, 2.5)
-_MOST_DOUBT = 0.9
-"""Time without a face over which the next one may come to be another person's, and the `doubt` after it."""
 _GONE = 0.02
 """The presence below which a person who has left is forgotten."""
 _RETRY_S = 0.1
@@ -111,10 +109,13 @@ class Person:
     role: int | None = None
     """Their index among the people of the whole video; None unless they have been matched to one."""
     recognition: Recognition = Recognition()
+    identity: Identity | None = None
+    """None until the tracker has viewed their head."""
+    is_successor: bool = False
+    """Whether they have taken another's place in this frame, and so appear at once, as after a cut."""
 
     def see(self, track: int, place: HeadPlace, replaced: float, elapsed_s: float) -> Person:
         """The person in a frame that shows their face. A transition has `replaced` a share of the shot."""
-        doubt = _MOST_DOUBT * ramp(self.unseen_s, *_SOMEBODY_ELSE_S)
         # A new track may be a neighbour's. Those of a preview are new too, but nobody was out of sight.
         accessories = self.accessories.question(track != self.track and self.unseen_s > elapsed_s)
         return Person(
@@ -122,9 +123,10 @@ class Person:
             place,
             track,
             accessories,
-            doubt=max(doubt, replaced),
+            doubt=replaced,
             role=self.role,
             recognition=self.recognition.restart() if self.unseen_s else self.recognition,
+            identity=self.identity,
         )
 
     def move(self, motion: PlaneMotion | None, matte: Matte | None, elapsed_s: float) -> Person:
@@ -135,7 +137,9 @@ class Person:
         place = replace(self.place, centre=centre)
         place, absence = _fit_to_matte(place, matte, elapsed_s) if matte else (place, 1.0)
         presence = self.presence * (1 - absence * approach_share(elapsed_s, _LEAVING_S))
-        return replace(self, place=place, presence=presence, unseen_s=self.unseen_s + elapsed_s)
+        return replace(
+            self, place=place, presence=presence, unseen_s=self.unseen_s + elapsed_s, is_successor=False
+        )
 
 
 def assign_heads(

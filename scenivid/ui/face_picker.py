@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
@@ -16,6 +16,9 @@ from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
+
+if TYPE_CHECKING:
+    from scenivid.engine.face_paths import FacePath
 
 
 def describe_faces(
@@ -32,14 +35,15 @@ def describe_faces(
     """
     from scenivid.engine.face_paths import FaceSearch
 
-    search = FaceSearch(source, time_s, settings.reading)
+    extras = allow_face_models(RunSettings.of(settings))
+    search = FaceSearch(source, time_s, settings.reading, extras=extras)
     points = list_points(settings.keep_face, settings.character)
-    paths = {point: cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points}
+    paths = _open_paths(source, points, settings, cache)
     sightings = {
         point: path.at(time_s) if point in (settings.keep_face or ()) or path.is_near(time_s) else None
         for point, path in paths.items()
     }
-    models = face_models([], allow_face_models(RunSettings.of(settings)))
+    models = face_models([], extras)
     assert models is not None  # the search has loaded them
     parser = people_parser(True)
     elsewhere = {}
@@ -63,9 +67,18 @@ def reach_chosen_faces(
 ) -> bool:
     """As `FacePath.reach`, for the kept faces, and for the characters whose points are near."""
     points = list_points(settings.keep_face, settings.character) if settings.effects.faces else []
-    paths = {point: cache.face_path(source, FacePoint.parse(point), settings.reading) for point in points}
+    paths = _open_paths(source, points, settings, cache)
     return all(
         path.reach(time_s, deadline)
         for point, path in paths.items()
         if point in (settings.keep_face or ()) or path.is_near(time_s)
     )
+
+
+def _open_paths(
+    source: Path, points: list[str], settings: StylizeSettings, cache: ModelCache
+) -> dict[str, FacePath]:
+    extras = allow_face_models(RunSettings.of(settings))
+    return {
+        one: cache.face_path(source, FacePoint.parse(one), settings.reading, None, extras) for one in points
+    }

@@ -19,8 +19,9 @@ from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.stream import FrameStylizer
 from scenivid.engine.surveyor import Surveyor
 from scenivid.errors import ConfigError
-from scenivid.perception.faces import identity
 from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.faces.chosen_face import TrackedFrame
+from scenivid.perception.faces.identity import Likeness
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.perception.person import HeadPlace, Person
@@ -33,12 +34,12 @@ CUTS = (3, 15)
 class Disc:
     """A track, whose number changes with its place, as if the tracker kept losing it."""
 
-    unseen, has_mesh = 0, True
+    unseen, has_mesh, is_dormant, is_unchanged, change = 0, True, False, False, 1.0
 
     def __init__(self, colour, centre):
         self.colour, self.number = colour, 2 * round(centre[0] / 40) + colour
-        self.face = SimpleNamespace(centre=centre, unit=5, look=np.eye(3)[[colour]])
-        self.appearance = Appearance(np.full((3, 2), 3.0 * colour), np.zeros((3, 2, 3)), 0.0)
+        self.face = SimpleNamespace(centre=centre, unit=5)
+        self.appearance = Appearance(np.zeros((3, 2)), np.zeros((3, 2, 3)), 3.0 * colour)
 
 
 def find_discs(canvas):
@@ -112,8 +113,9 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
     models = SimpleNamespace(has_bodies=False, has_embedding=False, has_hands=False)
     for module in "build", "face_paths":
         monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_, **__: models)
-    for module in identity, face_paths:
-        monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
+    monkeypatch.setattr(
+        TrackedFrame, "view", lambda frame, disc: Likeness(disc.appearance, None, True, frame.time_s)
+    )
     monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))
     monkeypatch.setattr(face_paths.FaceTracker, "follow", lambda tracker, before, found: found)
     monkeypatch.setattr(face_paths.FaceSearch, "read_appearance", read_appearance)

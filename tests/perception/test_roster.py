@@ -41,9 +41,19 @@ def roster(*views):
         ([at(0, 0), at(0, 90), at(0, 5), at(0, 85)], range(4), [[0, 2], [1, 3]]),
         ([at(0, 0), at(2, 90), at(0.2), at(2.2), at(4)], range(5), [[0, 2], [1, 3], [4]]),
         ([at(0, 0), at(0, 5), at(0.1, 90, clarity=0.1)], range(3), [[0, 1, 2]]),
-        ([at(0, 0), at(0, 20), at(0, 1), at(0, 21)], [0, 0, 1, 1], [[0, 2], [1, 3]]),
+        ([at(0, 0), at(0, 58), at(0, 1), at(0, 59)], [0, 0, 1, 1], [[0, 2], [1, 3]]),
+        ([at(0, 0), at(1, 20), at(0, 1)], [0, 0, 1], [[0, 1, 2]]),
     ],
-    ids=["strangers", "a slow turn", "three outfits", "one uniform", "profiles", "sunglasses", "twins"],
+    ids=[
+        "strangers",
+        "a slow turn",
+        "three outfits",
+        "one uniform",
+        "profiles",
+        "sunglasses",
+        "sisters",
+        "a mirror",
+    ],
 )
 def test_views_are_grouped_into_people(views, frames, groups):
     assert group_views(views, frames) == groups
@@ -67,8 +77,10 @@ def test_a_doubtful_face_is_matched_to_nobody():
     assert match_person([], at(0)).person is None
 
 
-def test_two_faces_of_a_frame_are_not_one_person():
-    assert match_person(roster(at(0, 0), at(3, 90)), at(0, 0), taken={0}).person is None
+def test_two_faces_of_a_frame_are_one_person_only_on_strong_evidence():
+    people = roster(at(0, 0), at(3, 150))
+    assert [match_person(people, at(0, face), taken={0}).person for face in (None, 58, 20)] == [None, None, 0]
+    assert match_person([replace(people[0], is_shown_twice=True)], at(0), taken={0}).person == 0
 
 
 def test_a_face_keeps_its_person_until_it_is_clearly_another():

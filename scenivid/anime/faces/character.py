@@ -79,7 +79,8 @@ def update_character(
         step: how far a `Fader` moves in this frame.
     """
     track = seen.track
-    redrawn = (before.redrawn if before else Fader()).follow(choices is not None, step if before else 1)
+    is_kept = choices is None  # once it isn't, the face may be a stranger's, and is covered at once
+    redrawn = (before.redrawn if before else Fader()).follow(not is_kept, step if before and is_kept else 1)
     own = role.traits or seen.traits
     known = (before.known if before else Fader()).follow(own is not None, step if before else 1)
     choices = choices or CharacterChoices()

@@ -126,6 +126,10 @@ class PaintMixer:
 
     def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
         persons = {number: _adopt(one, cast, number, frame) for number, one in previewed.persons.items()}
+        return self._add_at_once(persons, cast, frame)
+
+    def _add_at_once(self, persons: dict[int, PersonPaints], cast: Cast, frame: SourceFrame) -> PaintState:
+        """Give everybody who is new their full paints in this frame."""
         for number, one in self._measure(persons, cast, frame, only_new=True).items():
             persons[number] = replace(one, swatches=one.target)
         return self._map_afresh(persons, frame, 0.0)
@@ -145,6 +149,8 @@ class PaintMixer:
             for one in cast.people.persons
             if one.number in moved.persons
         }
+        if any(one.is_successor for one in cast.people.persons):
+            return self._add_at_once(persons, cast, frame)
         waited_s = moved.waited_s + elapsed_s
         # A face can become another person's without a detected cut. If it isn't clear, a hand may cover it.
         recast = {

@@ -32,6 +32,8 @@ from scenivid.pixels import Bitmap
 from scenivid.weights.extras import FACE_LANDMARKER, YUNET
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
+_EXTRAS = (FACE_LANDMARKER.name, YUNET.name)
+"""The optional models that tracking uses."""
 _METHOD_VERSION = 4
 """Raise this when the poses or their rendering change, so that cached results aren't reused."""
 _LEAST_UNCOVERED = 0.75  # the share of a keyframe's mesh on which the parser must see the face or hair
@@ -74,7 +76,7 @@ def identify_face_models() -> str | None:
     """Return a digest of the method and the installed face models, or None. Nothing is downloaded."""
     if find_spec("openvino") is None or not is_intact(FACES):
         return None
-    extras = find_extras(FACES, (FACE_LANDMARKER.name, YUNET.name))
+    extras = find_extras(FACES, _EXTRAS)
     identity = _METHOD_VERSION, FACES.package, sorted(extras), file_digest(people_parser.WEIGHTS)
     return hashlib.sha256(repr(identity).encode()).hexdigest()[:8]
 
@@ -94,7 +96,7 @@ def describe_missing_models(keyframes: Sequence[SampledKeyframe]) -> list[str]:
 
 def open_capture() -> FaceCapture:
     """Load the face models, which must be installed."""
-    models = PeopleModels(core(), FACES.folder, find_extras(FACES))
+    models = PeopleModels(core(), FACES.folder, find_extras(FACES, _EXTRAS))
     return FaceCapture(models, lambda image: people_parser.people_parser(True)(image))
 
 

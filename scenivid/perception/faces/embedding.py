@@ -19,12 +19,17 @@ _CLEAR = (10.0, 15.0)
 _LEAST_CLARITY = 0.05
 
 
-def embed_face(models: PeopleModels, face: Face, source: Canvas) -> Array:
-    """Embed a face with landmarks together with its mirror image, [256]. Compare two by their cosine.
+def crop_face(face: Face, source: Canvas) -> Array:
+    """A face with landmarks as the model expects it, in uint8 RGB."""
+    return np.asarray(np.rint(255 * _align(face).read(source).clip(0, 1)), np.uint8)
+
+
+def embed_crop(models: PeopleModels, pixels: Array) -> Array:
+    """Embed the result of `crop_face` together with its mirror image, [256]. Compare two by their cosine.
 
     The length is 1 for a clear view, and less for one in which the model finds little of a face.
     """
-    crop = _align(face).read(source)
+    crop = pixels / np.float32(255)
     views = np.array([models.embed(crop), models.embed(crop[:, ::-1])])
     clarity = max(ramp(float(np.linalg.norm(views, axis=1).mean()), *_CLEAR), _LEAST_CLARITY)
     return np.asarray(clarity * views.sum(0) / np.linalg.norm(views.sum(0)))

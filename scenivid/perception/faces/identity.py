@@ -1,148 +1,198 @@
-"""Whether a track still shows the same person, judged by the colours at its landmarks.
+"""Decides whether a track still shows its own person: by the embedding, or by colours without one.
 
-This is no face recognition: it compares faces that are at most seconds apart.
+The tracker of a run and the path of a chosen face both ask here. They differ only in what a doubt means.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from enum import Enum, auto
 
-import numpy as np
+from scenivid.imaging.geometry import Array
+from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.faces.embedding import crop_face, embed_crop
+from scenivid.perception.faces.head import Head
+from scenivid.perception.faces.roster import CLEAR_FACE, correct_distance
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.traits import is_clear_view
+from scenivid.perception.people import PeopleModels
 
-from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.geometry import Array, invert, map_points, sample_at
-from scenivid.imaging.planes import cv
-from scenivid.motion.handover import approach_share
-from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.snapshot import snapshot_view
-from scenivid.perception.faces.tracking import FaceTrack, is_same_size
+# Limits of `Appearance.distance_in_any_light`. Within half a second, a person stays below 0.4 in any view.
+_ALIKE = 0.25
+"""Strangers are farther apart, so the embedding isn't needed."""
+_CLEAR_LIMITS = (0.36, 0.45)
+"""From which two clear views are in doubt, and from which they show two people. 95 % of strangers do."""
+_UNCLEAR_LIMITS = (0.45, 0.6)
+"""The same if either face is turned, covered or cut off."""
+_WHOLE = 1.8
+"""Head units between a face and the frame's side within which its hair is cut off."""
+_BARE = 0.8
+"""The share of the mesh that must show, for a face to prove that it is somebody else's."""
 
-OTHER_PERSON = 0.13
-"""`pattern_change` that expressions and small turns stay below. Two portraits typically have 0.28."""
-_BLACK = 0.04
-"""Added to a level before its logarithm is taken, because noise doesn't shrink with it."""
-_BLUR_PX = 1.0
-"""In pixels of a snapshot, so that the landmarks' jitter doesn't count."""
-_MEMORY_S = 4.0
-"""Time constant with which a remembered appearance follows the face. It outlasts a slow dissolve."""
-_STILL_CHANGING = 0.035
-"""`pattern_change` that shows, once another person has been noticed, that the dissolve goes on."""
-_QUIET_S = 0.4
-"""Time without such a change after which it has ended."""
-_LONGEST_CHANGE_S = 2.0
-_NEAR = 2.8
-"""Head units within which one face may cover another, or be found again."""
-_FOUND_AGAIN = 0.2
-"""`colour_change` up to which a face that appears anywhere is the one that was hidden."""
-
-
-def read_appearance(face: Face, source: Canvas) -> Array:
-    """The logarithm of RGB at each point of the mesh, [468, 3]. `source` has square pixels."""
-    view = snapshot_view(face)
-    rgb = cv.GaussianBlur(view.read(source), (0, 0), _BLUR_PX)
-    return np.asarray(
-        np.log(sample_at(rgb, map_points(invert(view.matrix), face.points[:, :2])).clip(0) + _BLACK)
-    )
+_ABRUPT = 0.16
+"""The `FaceTrack.change` from which a face is checked at once."""
+_INTERVAL_S = 0.25
+"""Time between two checks of any other face."""
+_SPACING_S = 0.5
+"""Time between two clear views that are remembered."""
+_MEMORY_S = 2.5
+"""Time for which they are. It outlasts a slow dissolve."""
+_HANDOVER_S = 1.0
+"""Time for which a face may go on changing after that was noticed."""
 
 
-def colour_change(first: Array, second: Array) -> float:
-    """The typical difference between two appearances."""
-    return float(np.median(abs(first - second).mean(1)))
+class Verdict(Enum):
+    """Whom a view shows."""
+
+    SAME = auto()
+    OTHER = auto()
+    DOUBTFUL = auto()
+    """A clear view that may be either."""
+    UNKNOWN = auto()
+    """A turned or covered face that differs from the person's, but proves nothing."""
+    DISSOLVED = auto()
+    """Another person, who has appeared gradually."""
 
 
-def pattern_change(first: Array, second: Array) -> float:
-    """The same apart from exposure and white balance."""
-    return colour_change(first, second + np.median(first - second, 0))
+@dataclass(frozen=True, eq=False)
+class Likeness:
+    """One view of a head. It is embedded only for a comparison, so a stored state holds no embedding."""
+
+    appearance: Appearance
+    crop: Array | None
+    """The result of `crop_face`; None without landmarks or without the model."""
+    is_clear: bool
+    time_s: float
+    is_bare: bool = True
+    """Whether it has landmarks that nothing covers. A mask, a cup or a hand brings other colours."""
+
+    @classmethod
+    def read(cls, models: PeopleModels, head: Head, has_mesh: bool, time_s: float) -> Likeness:
+        crop = crop_face(head.face, head.frame) if has_mesh and models.has_embedding else None
+        to_side = min(head.face.centre[0], head.frame.size[1] - head.face.centre[0]) / head.face.unit
+        is_bare = has_mesh and head.at(head.visible, head.face.mesh).mean() > _BARE
+        is_clear = is_bare and to_side > _WHOLE and is_clear_view(head)
+        return cls(Appearance.read_colours(head, has_mesh), crop, bool(is_clear), time_s, bool(is_bare))
+
+    def distance(self, others: Sequence[Likeness]) -> float:
+        """To the nearest of them, by colours."""
+        distances = (self.appearance.distance_in_any_light(one.appearance) for one in others)
+        return min(distances, default=math.inf)
 
 
 @dataclass(frozen=True, eq=False)
 class Identity:
-    """Notices that a track has passed to another person, as in a dissolve before the same background."""
+    """The recent views of one person. Time may run in either direction."""
 
-    appearance: Array
-    changing_s: float | None = None
-    """Time since another person was noticed; None while it is the same one."""
-    quiet_s: float = 0.0
-    """Time since `appearance` was updated."""
+    latest: Likeness
+    clear: tuple[Likeness, ...] = ()
+    """Oldest first."""
+    smooth_s: float = math.inf
+    """The time since which the face has changed only gradually, as it would in a dissolve."""
+    checked_s: float | None = None
+    """The time of the last check, if that didn't confirm the person."""
+    changed_s: float = math.inf
+    """The time at which the face was noticed to be turning into another."""
 
-    def after(self, seen: Array | None, elapsed_s: float) -> Identity:
-        """The state after one more frame. `seen` is None if that has no clear, new view of the face."""
-        quiet_s = self.quiet_s + elapsed_s
-        change = 0.0 if seen is None else pattern_change(seen, self.appearance)
-        if self.changing_s is not None:
-            changing_s = self.changing_s + elapsed_s
-            if seen is not None and change > _STILL_CHANGING:
-                return Identity(seen, changing_s if changing_s < _LONGEST_CHANGE_S else None)
-            return Identity(self.appearance, changing_s if quiet_s < _QUIET_S else None, quiet_s)
-        if seen is None:
-            return replace(self, quiet_s=quiet_s)
-        if change > OTHER_PERSON:
-            return Identity(seen, elapsed_s)
-        return Identity(_remember(self.appearance, seen, quiet_s))
+    @classmethod
+    def of(cls, view: Likeness) -> Identity:
+        return cls(view, (view,) if view.is_clear else ())
 
+    @property
+    def views(self) -> tuple[Likeness, ...]:
+        return *self.clear, self.latest
 
-@dataclass(eq=False)
-class ChosenFace:
-    """Finds one person among the tracks of each frame. Tracks end or swap when one face hides another."""
-
-    track: FaceTrack
-    """The latest in which the person was seen."""
-    appearance: Array
-    is_replaced: bool = False
-    """Whether the face has changed abruptly and not changed back: it is covered, or is another's."""
-    _previous: Array | None = None
-    """Its appearance in the previous frame, or before that change; None if it had no landmarks."""
-    _others: dict[int, Array] = field(default_factory=dict)
-    """The appearances of other people, by the number that their track had when they were apart."""
-
-    def find(
-        self, tracks: list[FaceTrack], source: Canvas, elapsed_s: float
-    ) -> tuple[FaceTrack | None, list[FaceTrack]]:
-        """Return the person's track, or None while they are hidden, and those of known other people."""
-        seen = {track: read_appearance(track.face, source) for track in tracks if not track.unseen}
-        changes = {track: colour_change(look, self.appearance) for track, look in seen.items()}
-        others = [track for track, look in seen.items() if self._is_other(track, look, changes[track])]
-        candidates = [one for one in seen if one not in others and self._may_be(one, changes[one])]
-        found = min(candidates, key=lambda one: (one.number != self.track.number, changes[one]), default=None)
-        is_clear = found is not None and not any(_is_near(one, found) for one in tracks if one is not found)
-        self._compare_with_previous(seen[found] if found and found.has_mesh and is_clear else None)
-        if found is not None:
-            self.track = found
-            apart = {one.number: look for one, look in seen.items() if not _is_near(one, found)}
-            present = {one.number for one in tracks} - {found.number}
-            if len(apart) == len(seen) - 1 and not self.is_replaced:  # no other face can cover it
-                self._others = {number: look for number, look in self._others.items() if number in present}
-                if found.has_mesh:
-                    self.appearance = _remember(self.appearance, seen[found], elapsed_s)
-            self._others |= apart
-        return found, others
-
-    def has_changed(self, source: Canvas) -> bool:
-        """Whether `track`, found in this frame, seems to show another person by now."""
-        return pattern_change(read_appearance(self.track.face, source), self.appearance) > OTHER_PERSON
-
-    def _compare_with_previous(self, look: Array | None) -> None:
-        """`look` is None unless the face has landmarks, and no other head is near enough to cover it."""
-        if look is not None and self._previous is not None:
-            self.is_replaced = pattern_change(self._previous, look) > OTHER_PERSON
-        if not self.is_replaced:
-            self._previous = look
-
-    def _is_other(self, track: FaceTrack, look: Array, change: float) -> bool:
-        if track.number == self.track.number and not (track.has_mesh and change > OTHER_PERSON):
+    def is_due(self, track: FaceTrack, time_s: float) -> bool:
+        """Whether to check a face that was seen in the previous frame too. One that resumes always is."""
+        if track.is_unchanged:
             return False
-        return any(colour_change(look, other) < change for other in self._others.values())
-
-    def _may_be(self, track: FaceTrack, change: float) -> bool:
-        if track.number == self.track.number:
+        if is_abrupt(track):
             return True
-        is_plausible = change < _FOUND_AGAIN or _is_near(track, self.track)
-        return is_plausible and is_same_size(track.face.unit, self.track.face.unit)
+        if self.checked_s is None:
+            return track.needs_parsing and abs(time_s - self.latest.time_s) >= _INTERVAL_S
+        return abs(time_s - self.checked_s) >= min(abs(self.checked_s - self.latest.time_s) / 4, _SPACING_S)
+
+    def judge(self, models: PeopleModels, view: Likeness, is_sudden: bool) -> Verdict:
+        """Compare a view with the person. `is_sudden` says that the face has resumed or changed at once."""
+        is_questioned = self.checked_s is not None
+        verdict = _compare(models, view, self.views, is_questioned)
+        if is_questioned or self._is_jolt(view, is_sudden):
+            return verdict
+        return Verdict.DISSOLVED if verdict is Verdict.OTHER or self._has_drifted(models, view) else verdict
+
+    def confirm(self, view: Likeness, is_sudden: bool) -> Identity:
+        """Add a view of the same person."""
+        clear = (*self._recall(view.time_s), view) if self._is_worth_remembering(view) else self.clear
+        smooth_s = view.time_s if self._is_jolt(view, is_sudden) else self.smooth_s
+        return Identity(view, clear, smooth_s, changed_s=self.changed_s)
+
+    def postpone(self, view: Likeness) -> Identity:
+        """Learn nothing from a view, and check again soon."""
+        return replace(self, checked_s=view.time_s)
+
+    def changing_s(self, time_s: float) -> float:
+        """The time since `changed_s` for as long as the face may still be changing, and otherwise 0."""
+        elapsed_s = abs(time_s - self.changed_s)
+        return elapsed_s if elapsed_s < _HANDOVER_S else 0.0
+
+    def _is_jolt(self, view: Likeness, is_sudden: bool) -> bool:
+        return is_sudden and view.distance([self.latest]) >= _ALIKE
+
+    def _has_drifted(self, models: PeopleModels, view: Likeness) -> bool:
+        """Whether small changes have added up to another person. Similar colours are embedded less often."""
+        oldest = self._recall(view.time_s, abs(view.time_s - self.smooth_s))[:1]
+        if not oldest or not (self._is_worth_remembering(view) or view.distance(oldest) > _CLEAR_LIMITS[0]):
+            return False
+        return _compare(models, view, oldest) is Verdict.OTHER
+
+    def _is_worth_remembering(self, view: Likeness) -> bool:
+        return view.is_clear and all(abs(view.time_s - one.time_s) >= _SPACING_S for one in self.clear)
+
+    def _recall(self, time_s: float, within_s: float = math.inf) -> list[Likeness]:
+        return [one for one in self.clear if abs(time_s - one.time_s) <= min(within_s, _MEMORY_S)]
 
 
-def _remember(appearance: Array, seen: Array, elapsed_s: float) -> Array:
-    return np.asarray(appearance + approach_share(elapsed_s, _MEMORY_S) * (seen - appearance))
+def is_abrupt(track: FaceTrack) -> bool:
+    """Whether a face has changed too much since the previous frame to be trusted by its place."""
+    return track.change > _ABRUPT
 
 
-def _is_near(track: FaceTrack, other: FaceTrack) -> bool:
-    return bool(np.linalg.norm(track.face.centre - other.face.centre) < _NEAR * other.face.unit)
+def are_strangers(first: Appearance, second: Appearance) -> bool:
+    """Whether two views of the survey show different people."""
+    distance = first.distance_in_any_light(second)
+    return correct_distance(distance, first.embedding, second.embedding, CLEAR_FACE) >= _CLEAR_LIMITS[0]
+
+
+def _compare(
+    models: PeopleModels, view: Likeness, known: Sequence[Likeness], is_strict: bool = False
+) -> Verdict:
+    """With `is_strict`, an unclear view must match as closely as a clear one."""
+    distance = view.distance(known)
+    if distance < _ALIKE:
+        return Verdict.SAME
+    clear = [one for one in known if one.is_clear]
+    is_clear = view.is_clear and bool(clear)
+    crops = [one.crop for one in clear or known if one.crop is not None]
+    if models.has_embedding and view.crop is not None and crops:
+        distance = _recognize(models, distance, view.crop, crops, is_clear)
+    doubtful = (_CLEAR_LIMITS if is_clear or is_strict else _UNCLEAR_LIMITS)[0]
+    other = (_CLEAR_LIMITS if is_clear else _UNCLEAR_LIMITS)[1]
+    if distance < doubtful:
+        return Verdict.SAME
+    if distance >= other and view.is_bare:
+        return Verdict.OTHER
+    return Verdict.DOUBTFUL if view.is_clear else Verdict.UNKNOWN
+
+
+def _recognize(
+    models: PeopleModels, colours: float, crop: Array, known: list[Array], is_clear: bool
+) -> float:
+    """Correct a distance by the latest known face and, since a hand may have spoiled that, by the oldest."""
+    embedding = embed_crop(models, crop)
+    least_length = CLEAR_FACE if is_clear else math.inf
+    latest = correct_distance(colours, embedding, embed_crop(models, known[-1]), least_length)
+    if latest < _ALIKE or len(known) == 1:
+        return latest
+    return min(latest, correct_distance(colours, embedding, embed_crop(models, known[0]), least_length))

@@ -8,15 +8,13 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
-from scenivid.motion.handover import Handover
 from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
 from scenivid.perception.faces.eye_votes import add_votes, carry_votes, vote_for
 from scenivid.perception.faces.head import Head, parser_view, regrid
 from scenivid.perception.faces.headwear import Headwear, update_headwear
-from scenivid.perception.faces.identity import Identity, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack
-from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, is_clear_view, update_traits
+from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, update_traits
 from scenivid.perception.faces.visibility import Visibility, check_visibility, trusts_mesh
 from scenivid.perception.people import PeopleModels
 
@@ -36,8 +34,6 @@ class Observation:
     expression: Expression = AT_REST
     traits: FaceTraits | None = None
     """None until the face has had trusted landmarks."""
-    identity: Identity | None = None
-    """None until it has been seen clearly."""
     replaced: float = 0.0
     """The share of what is known that this frame replaces, because the face is becoming another."""
     votes: Array | None = None
@@ -59,11 +55,12 @@ def carry_observation(before: Observation | None, track: FaceTrack, parts: Array
 
 
 def observe(
-    models: PeopleModels, seen: Observation, head: Head, handover: Handover, elapsed_s: float, step: float
+    models: PeopleModels, seen: Observation, head: Head, replaced: float, elapsed_s: float, step: float
 ) -> Observation:
     """Measure the head of a carried observation.
 
     Args:
+        replaced: as in `Observation`.
         step: how far a `Fader` moves in the `elapsed_s` since the previous frame.
     """
     track = seen.track
@@ -76,7 +73,7 @@ def observe(
         seen = _locate_features(seen, head, step)
     elif seen.visibility.mesh.on:
         seen = replace(seen, eyes=EyePlaces.on_mesh(track.face))
-    seen = _check_identity(seen, head, handover, elapsed_s)
+    seen = replace(seen, replaced=replaced)
     if not seen.visibility.mesh.on or (seen.traits and track.is_unchanged and not seen.replaced):
         return seen
     if seen.traits and seen.replaced:
@@ -137,16 +134,3 @@ def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
         eyes=eyes.approach(target.take(eyes, ~shows), 0.0),
         expression=without_lids(seen.expression, parsed, track.face.roll, step if last else 1.0),
     )
-
-
-def _check_identity(seen: Observation, head: Head, handover: Handover, elapsed_s: float) -> Observation:
-    is_new_view = not seen.track.is_unchanged and all(part.on for part in seen.visibility.features)
-    look = read_appearance(head.face, head.frame) if is_new_view and is_clear_view(head) else None
-    identity = seen.identity
-    if identity is not None:
-        identity = identity.after(look, elapsed_s)
-        if identity.changing_s is not None:
-            handover = handover.with_content_since(identity.changing_s)
-    elif look is not None:
-        identity = Identity(look)
-    return replace(seen, identity=identity, replaced=handover.content_share(elapsed_s))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import combinations
+from itertools import combinations, product
 from math import inf
 
 import numpy as np
@@ -16,6 +16,8 @@ from scenivid.perception.faces.appearance import Appearance
 
 _SAME_FACE = 0.45
 """The cosine from which two embeddings are one person's. About one pair of strangers in 1,000 reaches it."""
+_SHOWN_TWICE = 0.6
+"""The cosine from which two faces of one frame are one person's, as in a mirror or an inset."""
 _STRANGERS = 0.12
 """Most strangers stay below this cosine. A higher one makes up for a difference in colours, and a lower one
 adds to it."""
@@ -24,7 +26,7 @@ _OTHER_FACE = 0.3
 _CLEAR_GROUP = 1.2
 """The length of a sum of embeddings from which the survey relies on that. It takes two views, since a single
 one may be blurred, and would add a character."""
-_CLEAR_FACE = 0.9
+CLEAR_FACE = 0.9
 """The same for a face that is being drawn. Unless it is matched, it only gets the estimates of its shot."""
 _NEAR = 0.43
 """The `Appearance.distance` within which a weak view joins a person. One stranger in 200 is as near."""
@@ -43,6 +45,8 @@ class RosterEntry:
     appearances: tuple[Appearance, ...]
     accessories: Accessories | None = None
     """From all their views. None leaves them to each shot."""
+    is_shown_twice: bool = False
+    """Whether a surveyed frame has two faces of theirs."""
 
     @cached_property
     def embedding(self) -> Array | None:
@@ -73,14 +77,17 @@ def match_person(
     """Find the person whom a face shows.
 
     Args:
-        taken: the persons whom other faces of the frame show.
+        taken: the persons whom other faces of the frame show. They need a far closer match.
         current: the person whom the face has been so far.
     """
     candidates = []
     for number, person in enumerate(roster):
-        if number not in taken:
-            colours = min(map(face.distance, person.appearances)) * (_LOYALTY if number == current else 1)
-            candidates.append((_compare(colours, face.embedding, person.embedding, _CLEAR_FACE), number))
+        colours = min(map(face.distance, person.appearances))
+        distance = correct_distance(
+            colours * (_LOYALTY if number == current else 1), face.embedding, person.embedding, CLEAR_FACE
+        )
+        if number not in taken or person.is_shown_twice or distance <= -_SHOWN_TWICE:
+            candidates.append((distance, number))
     if not candidates:
         return Match()
     (distance, nearest), *others = sorted(candidates)
@@ -94,15 +101,19 @@ def group_views(
     frames: Sequence[object],
     reaches: Mapping[tuple[int, int], float] | None = None,
 ) -> list[list[int]]:
-    """The indices of each person's views. The nearest two groups merge first, unless they share a frame.
+    """The indices of each person's views. The nearest two groups merge first.
 
     Args:
+        frames: of each view. Groups that share some must be copies in half of those, or one face for certain.
         reaches: for some ascending pairs of views, a longer distance in colours within which they are near.
     """
     limit = _NEAR if any(face.embedding is not None for face in faces) else _NEAR_BY_COLOURS
     colours = np.zeros((len(faces), len(faces)))
+    copies = np.zeros(colours.shape, bool)
     for first, second in combinations(range(len(faces)), 2):
-        distance = faces[first].distance(faces[second])
+        is_copy = frames[first] == frames[second] and faces[first].is_copy_of(faces[second])
+        copies[first, second] = copies[second, first] = is_copy
+        distance = 0.0 if is_copy else faces[first].distance(faces[second])
         if distance < (reaches or {}).get((first, second), 0):
             distance = min(distance, np.nextafter(limit, 0))
         colours[first, second] = distance
@@ -111,10 +122,11 @@ def group_views(
 
     def compare(pair: tuple[int, int]) -> float:
         one, other = (groups[number] for number in pair)
-        if not {frames[view] for view in one}.isdisjoint(frames[view] for view in other):
-            return inf
         own, theirs = (_sum_embeddings([faces[view] for view in group]) for group in (one, other))
-        return _compare(colours[one][:, other].min(), own, theirs, _CLEAR_GROUP)
+        distance = correct_distance(colours[one][:, other].min(), own, theirs, _CLEAR_GROUP)
+        together = [copies[pair] for pair in product(one, other) if frames[pair[0]] == frames[pair[1]]]
+        may_merge = 2 * sum(together) >= len(together) or distance <= -_SHOWN_TWICE
+        return distance if may_merge else inf
 
     distances = {pair: compare(pair) for pair in combinations(groups, 2)}
     while min(distances.values(), default=inf) < limit:
@@ -133,7 +145,7 @@ def _sum_embeddings(views: Sequence[Appearance]) -> Array | None:
     return np.sum(embeddings, 0) if embeddings else None
 
 
-def _compare(colours: float, first: Array | None, second: Array | None, clear: float) -> float:
+def correct_distance(colours: float, first: Array | None, second: Array | None, clear: float) -> float:
     """Correct a distance in colours by two sums of embeddings. It becomes negative for the same face.
 
     Args:

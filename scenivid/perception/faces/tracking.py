@@ -48,6 +48,7 @@ _PHANTOM_REACH = 2.5  # head units from a real face within which the models imag
 _PHANTOM_SIZE = 0.8  # the largest ratio of their sizes
 _PHANTOM_COSINE = 0.5  # of the least angle between the two
 
+_SWITCHED = 0.3  # the `covering_change` from which a lost face may have given way to another, anywhere nearby
 _STILL = 0.02  # the `any_change` that is only noise
 _SETTLING = 4  # frames that the filters need to catch up with a face that has stopped moving
 _COASTING_FRAMES = 2  # a moving face is measured at least in every third frame
@@ -141,7 +142,7 @@ class FaceTracker:
 
     def follow(self, before: list[FaceTrack], detections: list[FaceDetection]) -> list[FaceTrack]:
         """The next tracks, largest first and dormant last, given the result of `search_frame`."""
-        tracks = [self._move(track, detections, track is before[0]) for track in before]
+        tracks = [self._move(track, detections, before) for track in before]
         tracks = [track for track in tracks if track.unseen <= _MEMORY]
         seen = [track.face for track in tracks if not track.unseen]
         new = [one for one in detections if one.unit >= SMALLEST_UNIT]
@@ -153,6 +154,11 @@ class FaceTracker:
             if track := self._begin(detection, number, is_largest):
                 tracks.append(track)
         return [track if track.held else self._take_snapshot(track) for track in _distinct(tracks)]
+
+    def restart(self, track: FaceTrack, number: int, is_largest: bool) -> FaceTrack | None:
+        """A new track on the same face, as after a cut; None if that wouldn't begin there."""
+        fresh = self._begin(_as_detection(track.face), number, is_largest)
+        return fresh and self._take_snapshot(fresh)
 
     @cached_property
     def _placer(self) -> FacePlacer:
@@ -173,8 +179,10 @@ class FaceTracker:
             return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise)
         return None
 
-    def _move(self, track: FaceTrack, detections: list[FaceDetection], is_largest: bool) -> FaceTrack:
-        """The track in this frame."""
+    def _move(self, track: FaceTrack, detections: list[FaceDetection], before: list[FaceTrack]) -> FaceTrack:
+        """The track in this frame. `before` has all tracks of the previous one."""
+        is_largest = track is before[0]
+        neighbours = [one.face for one in before if one is not track and not one.is_dormant]
         assert track.snapshot is not None
         detections = [one for one in detections if _is_near(one, _as_detection(track.face))]
         if track.is_dormant and not detections:
@@ -211,7 +219,7 @@ class FaceTracker:
         track = replace(track, coasted=0, correction=0.0)
         if track.has_mesh and (measured := self._measure(track, advance(track.face, warp), spread)):
             return measured
-        return self._recover(replace(track, face=shifted, is_precise=False, turn=0.0), detections)
+        return self._recover(replace(track, face=shifted, is_precise=False, turn=0.0), detections, neighbours)
 
     def _may_coast(self, track: FaceTrack, detections: list[FaceDetection]) -> bool:
         """Whether the flow alone may move a track in this frame."""
@@ -242,12 +250,19 @@ class FaceTracker:
             track = _age(track, track.precise.level * turn / _REPARSE_TURN)
         return replace(track, face=face, turn=turn, surprise=_distance(face.centre, predicted))
 
-    def _recover(self, track: FaceTrack, detections: list[FaceDetection]) -> FaceTrack:
+    def _recover(
+        self, track: FaceTrack, detections: list[FaceDetection], neighbours: list[Face]
+    ) -> FaceTrack:
         """Look for a face whose mesh was lost, and try the mesh again there."""
         before = track.face
         expected = _as_detection(before)
-        found = search_nearby(self.models, self.source, expected) + detections
-        found = [one for one in found if _is_near(one, expected)]
+        nearby = search_nearby(self.models, self.source, expected) + detections
+        found = [one for one in nearby if _is_near(one, expected)]
+        if not found and track.has_mesh and track.change > _SWITCHED:
+            untracked = (
+                one for one in nearby if all(_distance(one.centre, face) > _REACH for face in neighbours)
+            )
+            found = [one for one in untracked if one.unit >= SMALLEST_UNIT and one.score > _SURE_DETECTION]
         if not found:
             return replace(track, presence=-np.inf, unseen=track.unseen + 1)
         detection = min(found, key=lambda one: _distance(one.centre, before))
