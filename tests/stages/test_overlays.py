@@ -1,11 +1,15 @@
 """The matte of the overlays is steady, and the source shows through it."""
 
+from fractions import Fraction
+
 import cv2
 import numpy as np
 import pytest
 
 from scenivid import StylizeSettings, frames
+from scenivid.pixels import Clip
 from scenivid.stages.overlays.cards import add_card
+from scenivid.stages.overlays.copying import copy_overlays
 from scenivid.stages.overlays.tracking import carry_overlays, track_overlays
 
 SIZE = (96, 192)
@@ -35,7 +39,7 @@ def follow(shots, flow=PAN, faces=None):
 
 
 def test_a_caption_shows_at_once_and_does_not_blink_when_the_network_misses_it():
-    probabilities = [0, 0.95, 0.6, 0, 0.1, 0.95, 0.4]
+    probabilities = [0, 0.995, 0.6, 0, 0.1, 0.995, 0.4]
     shown = follow((scenery(n), letters() & (n > 0), one) for n, one in enumerate(probabilities))
     assert shown[0].max() == 0
     assert min(one[letters()].mean() for one in shown[1:]) > 0.97
@@ -44,13 +48,13 @@ def test_a_caption_shows_at_once_and_does_not_blink_when_the_network_misses_it()
 @pytest.mark.parametrize("background", [scenery(), np.full(SIZE, 235, np.uint8)], ids=["scenery", "white"])
 def test_a_word_that_has_gone_leaves_no_ghost(background):
     first, second = letters("one", 10), letters("two", 66)
-    shown = follow([(background, first | second, 0.95)] * 3 + [(background, first, 0.95)], flow=None)
+    shown = follow([(background, first | second, 0.995)] * 3 + [(background, first, 0.995)], flow=None)
     assert shown[-1][first].min() == 1 and shown[-1][second].max() == 0
 
 
-@pytest.mark.parametrize("first", [0.95, 0.6])
+@pytest.mark.parametrize("first", [0.995, 0.6])
 def test_a_sign_stays_kept_or_drawn(first):
-    probabilities = [first, 0.6, 0.95, 0.55, 0.9, 0.3, 0.95]
+    probabilities = [first, 0.6, 0.995, 0.55, 0.9, 0.3, 0.995]
     signs = [letters(left=60 - 3 * n) for n in range(len(probabilities))]
     shown = follow((scenery(n), signs[n], one) for n, one in enumerate(probabilities))
     assert [one[sign].mean() for one, sign in zip(shown, signs, strict=True)] == pytest.approx(
@@ -59,14 +63,16 @@ def test_a_sign_stays_kept_or_drawn(first):
 
 
 def test_a_late_decision_fades_in():
-    shown = follow((scenery(n), letters(), 0.95 if n > 1 else 0.5) for n in range(7))
-    assert [one[letters()].mean() for one in shown] == pytest.approx([0, 0, 0.25, 0.5, 0.75, 1, 1], abs=0.02)
+    shown = follow((scenery(n), letters(), 0.995 if n > 1 else 0.5) for n in range(7))
+    assert [one[letters()].mean() for one in shown] == pytest.approx([0, 0, 0.34, 0.68, 1, 1, 1], abs=0.02)
 
 
 def test_a_face_is_uncovered_by_a_certain_caption_but_not_by_its_teeth():
     face = np.ones((8, 16), np.float32)
-    teeth = follow(((scenery(n), letters(left=60 - 3 * n), 0.95 if n else 0.8) for n in range(4)), faces=face)
-    caption = follow(((scenery(n), letters(), 0.99) for n in range(4)), faces=face)
+    teeth = follow(
+        ((scenery(n), letters(left=60 - 3 * n), 0.995 if n else 0.8) for n in range(4)), faces=face
+    )
+    caption = follow(((scenery(n), letters(), 0.995) for n in range(4)), faces=face)
     assert np.max(teeth) == 0
     assert min(one[letters()].min() for one in caption) == 1
 
@@ -94,6 +100,22 @@ def test_only_a_card_keeps_its_background(colour, shading, has_logo, is_kept):
     track = track_overlays(None, scenery(), np.float32(letters() & has_logo), None, None)
     overlays = add_card(track, None, rgb).overlays
     assert (overlays is not None and overlays.opacity[5, 5] == 255) == is_kept
+
+
+def test_a_title_on_a_painted_sky_has_no_rim_of_the_filmed_one():
+    title = letters()
+    filmed = np.where(title, 20, np.full((3, *SIZE), 235)).astype(np.uint8)
+    painted = np.broadcast_to(np.uint8([60, 140, 230])[:, None, None], filmed.shape).copy()
+    opacity = cv2.dilate(255 * title.view(np.uint8), np.ones((7, 7), np.uint8))
+    (result,) = copy_overlays(*(Clip(one[None], (Fraction(0),)) for one in (filmed, painted)), opacity).array
+    assert np.array_equal(result, np.where(title, filmed, painted))
+
+
+@pytest.mark.parametrize("speed", [0, 1])
+def test_a_word_that_joins_a_line_does_not_dim_it(speed):
+    first, second = letters("one", 10), letters("and more", 62)
+    shown = follow((scenery(speed * n), first | second & (n > 1), 0.995) for n in range(4))
+    assert min(one[first].min() for one in shown) == shown[2][second].min() == 1
 
 
 def captioned(count, scale=1):

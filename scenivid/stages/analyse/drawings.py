@@ -32,11 +32,13 @@ _MAX_ENTERED = 0.02
 """Share of a frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
 _EDGE_MARGIN = 2
 """Pixels of the flow by which such a change reaches beyond its cause."""
+_MAX_UNMATCHED_SKIN = 0.42
+"""Share of such a window that may be skin without a match. Above a half, hands visibly lag or tear."""
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
 _WORD_WINDOW = (12, 5)
 """The width and height of a short word. A frame is searched for new captions if as much has no match."""
-_OVERLAY = 0.8
+_OVERLAY = 0.97
 _SWITCHED = 24
 """The probability from which a pixel belongs to an overlay, and the levels from which it has changed."""
 _MOST_MISALIGNED = 0.3
@@ -102,9 +104,10 @@ class DrawingSelector(FrameSelector):
         if _has_changed(key.overlays, now, key, match.flow):
             return True
         unmatched = key_frames.find_unmatched(match)
-        if self._rates.is_careful and _fills_window(unmatched, _WINDOW):
+        if self._rates.is_careful and _fills_window(unmatched, _WINDOW, _MAX_UNMATCHED_SKIN):
             skin = resize(now.classes[SKIN] + now.classes[FACE], unmatched.shape)
-            if _fills_window(unmatched * cv.dilate(skin, square_kernel(_SKIN_MARGIN)), _WINDOW):
+            lost_skin = unmatched * cv.dilate(skin, square_kernel(_SKIN_MARGIN))
+            if _fills_window(lost_skin, _WINDOW, _MAX_UNMATCHED_SKIN):
                 return True
         return _fills_window(unmatched, _WORD_WINDOW) and _has_changed(now.overlays, now, key, match.flow)
 
@@ -117,8 +120,8 @@ class DrawingSelector(FrameSelector):
         return np.asarray(resize(changes, inside.shape) * inside)
 
 
-def _fills_window(unmatched: Plane, window: tuple[int, int]) -> bool:
-    return float(box_blur(unmatched, window).max()) >= _MAX_UNMATCHED_IN_WINDOW
+def _fills_window(unmatched: Plane, window: tuple[int, int], share: float = _MAX_UNMATCHED_IN_WINDOW) -> bool:
+    return float(box_blur(unmatched, window).max()) >= share
 
 
 def _has_changed(overlays: Plane, now: Content, key: Content, flow: Plane) -> bool:

@@ -223,7 +223,7 @@ class Composite(PooledStage):
             cast=frame.casts[0] if frame.casts else None,
             light=frame.light,
             handover=frame.handover,
-            overlays=overlays and overlays.opacity,
+            overlays=overlays.opacity if overlays else None,
             optional=self._optional,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))

@@ -7,15 +7,13 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.row_band import RowBand
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
-from scenivid.stages.formats import concatenate_clips, convert_format
+from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.overlays.cards import add_card
+from scenivid.stages.overlays.copying import copy_overlays
 from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
 from scenivid.stages.pipeline import Stage, Step
 
@@ -79,26 +77,13 @@ class KeepCaptions(Stage):
         if part.result is None or not any(part.overlays):
             return part
         self.backend.wait(part)
-        frames: list[Any] = [
-            _copy_overlays(part.source.part(i, i + 1), part.result.part(i, i + 1), overlays)
-            for i, overlays in enumerate(part.overlays)
-        ]
+        frames: list[Any] = [part.result.part(index, index + 1) for index in range(len(part.overlays))]
+        for index, overlays in enumerate(part.overlays):
+            if overlays and overlays.opacity.any():
+                source = part.source.part(index, index + 1)
+                frames[index] = copy_overlays(source, frames[index], overlays.opacity)
         return replace(part, result=concatenate_clips(frames))
 
 
 def _is_carried(frame: Frame) -> bool:
     return frame.skipped and frame.step_motion is None
-
-
-def _copy_overlays(
-    source: Clip | StoredClip, result: Clip | StoredClip, overlays: Overlays | None
-) -> Clip | StoredClip:
-    if overlays is None or not overlays.opacity.any():
-        return result
-    if isinstance(result, StoredClip):  # mixing needs one colour matrix
-        source = convert_format(source, None, result.layout)
-    canvas = Canvas.of(result)
-    band = RowBand.around(overlays.opacity, canvas.size[0])
-    filmed, drawn = band.crop_canvas(Canvas.of(source)), band.crop_canvas(canvas)
-    drawn.mix(filmed, band.crop(overlays.opacity) / np.float32(255))
-    return canvas.as_clip(result)

@@ -10,7 +10,8 @@ Lengths are in pixels of the network's input, and differences of luma in 8-bit l
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import math
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -22,27 +23,29 @@ from scenivid.imaging.ramps import ramp
 from scenivid.motion.sampler import displace
 
 _FULL = 255
-_STROKE = 0.2
-"""Probability from which a pixel belongs to a group."""
-_GROUP_REACH = np.ones((3, 11), np.uint8)
-"""Joins the letters of a word."""
+_STROKE = 0.55
+"""Probability from which a pixel belongs to a group. Below it, filmed text is a haze that joins groups."""
+_GROUP_REACH = np.ones((7, 15), np.uint8)
+"""Joins the letters of a word, and takes in their fainter parts."""
 _MARGIN = 8
 """The surroundings that are compared with a group."""
-_SURE = 0.85
-_MIN_SURE_PIXELS = 30
-"""A probability, and the pixels of a new group that must have it."""
-_ACCEPTED = 0.72
-_DROPPED = 0.5
-"""The mean probability of a group's strokes from which it is accepted, and below which it ends."""
-_CERTAIN = 0.85
-"""The same from which a group is accepted although it lies on a face, or has been rejected so far."""
-_DECAY = 0.93
+_EVIDENCE = (0.99, 30), (0.93, 400)
+"""A new group needs as many pixels with as high a probability, by either pair."""
+_LATE_EVIDENCE = ((0.99, 120),)
+"""The same for one that has been drawn so far, such as a title that fades in."""
+_DROPPED = 0.6
+"""The mean probability of a group's strokes below which it ends."""
+_CERTAIN = 0.9
+"""The same from which a group is accepted although it lies on a face."""
+_DECAY = 0.9
 """Share of a stroke's probability that is left in the next frame if the network misses it."""
-FADE_STEP = 0.25
+FADE_STEP = 0.34
 """Change of a familiar group's opacity in one frame."""
-_OPAQUE = (0.15, 0.5)
+_OPAQUE = (0.1, 0.3)
 _OPAQUE_ON_FACE = (0.5, 0.8)
 """Probability over which a pixel of an accepted group becomes opaque, and the same on a drawn face."""
+_HOLE = square_kernel(2)
+"""Gaps of up to this size between opaque pixels are kept too."""
 _ON_FACE = 0.5
 """Share of a group that makes it a feature of that face, unless it is certain."""
 _SAME_LUMA = (40, 20)
@@ -51,10 +54,15 @@ _SAME_EDGES = (0.55, 0.35)
 _EDGE_WINDOW = (9, 9)
 _FAINTEST_EDGE = 12
 """Sobel response below which an area is plain."""
-_FAMILIAR = 0.5
+_FAMILIAR = 0.4
 """Share of a group that must be unchanged for it to have a history."""
-_NOISE = 3
-"""Mean change up to which a group has stayed in place."""
+_CONTINUED = 0.2
+"""The same share, of accepted strokes, with which it continues those, as when a word is added to a line."""
+_WORD_WINDOW = (41, 21)
+_SAME_WORD = (0.45, 0.65)
+"""The share of the strokes in that window that must be unchanged for any of them to be remembered."""
+_NOISE = 4
+"""Root mean square of the change up to which a group has stayed in place."""
 _MOVES = 0.6
 """A group moves with the scene if the flow leaves less than this share of its change."""
 
@@ -97,7 +105,8 @@ class _Origin:
         """`strokes` weighs the pixels of the window."""
 
         def measure_change(origin: _Origin) -> float:
-            return _mean(cv.absdiff(luma[window], origin.fetch(before)), strokes)
+            change = cv.absdiff(luma[window], origin.fetch(before)).astype(np.float32)
+            return math.sqrt(_mean(change * change, strokes))
 
         still = cls(window)
         if flow is None or (if_still := measure_change(still)) < _NOISE:
@@ -115,7 +124,7 @@ class _Origin:
 
     def find_unchanged(self, luma: Grey, before: Grey) -> Plane:
         """1 where both have the same luma and the same edges nearby. White letters can vanish from white."""
-        now, then = np.float32([luma[self.window], self.fetch(before)])
+        now, then = (one.astype(np.float32) for one in (luma[self.window], self.fetch(before)))
         total = box_blur(sobel_magnitude(now) + sobel_magnitude(then), _EDGE_WINDOW)
         changed = box_blur(sobel_magnitude(now - then), _EDGE_WINDOW) / (total + _FAINTEST_EDGE)
         return np.asarray(ramp(np.abs(now - then), *_SAME_LUMA) * ramp(changed, *_SAME_EDGES))
@@ -138,7 +147,7 @@ def track_overlays(
         seen = probability[window] * group
         if not (_is_distinct(seen) or remembered[window].any()):
             continue
-        strokes = held[window] * group / _FULL
+        strokes = np.asarray(held[window] * group / _FULL, np.float32)
         origin, earlier = _Origin(window), None
         if before is not None:
             origin = _Origin.of(luma, before.luma, flow, window, strokes)
@@ -146,7 +155,9 @@ def track_overlays(
         on_face = np.zeros_like(seen) if faces is None else _sample_window(faces, window, luma.shape)
         share = _decide(seen, strokes, on_face, earlier, origin.moves)
         cover = np.minimum(ramp(strokes, *_OPAQUE), np.maximum(1 - on_face, ramp(strokes, *_OPAQUE_ON_FACE)))
-        shown = to_uint8(cv.dilate(cover, square_kernel(1)), share * _FULL)
+        shown = to_uint8(
+            cv.dilate(cv.morphologyEx(cover, cv2.MORPH_CLOSE, _HOLE), square_kernel(1)), share * _FULL
+        )
         _add(accepted, window, to_uint8(group, share * _FULL))
         _add(opacity, window, shown)
         if not origin.moves:
@@ -160,8 +171,8 @@ def carry_overlays(track: OverlayTrack, luma: Grey, flow: Plane) -> Overlays | N
         return None
     before = track.overlays.opacity
     moving, fixed = np.zeros((2, *luma.shape), np.uint8)
-    for window, group in _find_groups(before, 0):
-        origin = _Origin.of(luma, track.luma, flow, window, group * before[window])
+    for window, group in _find_groups(before):
+        origin = _Origin.of(luma, track.luma, flow, window, group * track.probability[window])
         _add(moving if origin.moves else fixed, window, to_uint8(group * origin.fetch(before), 1))
     return Overlays(np.maximum(moving, fixed), fixed)
 
@@ -169,41 +180,50 @@ def carry_overlays(track: OverlayTrack, luma: Grey, flow: Plane) -> Overlays | N
 def _remember(before: OverlayTrack, luma: Grey, flow: Plane | None) -> Grey:
     """What is left of the probability of the accepted groups in this frame."""
     remembered = np.zeros_like(luma)
-    for window, group in _find_groups(before.accepted, 0):
+    for window, group in _find_groups(before.accepted):
         origin = _Origin.of(luma, before.luma, flow, window, group * before.probability[window])
-        kept = group * origin.find_unchanged(luma, before.luma)
-        _add(remembered, window, to_uint8(kept * origin.fetch(before.probability), _DECAY))
+        strokes = group * origin.fetch(before.probability)
+        kept = strokes * origin.find_unchanged(luma, before.luma)
+        # Where a word has gone, some of its pixels are unchanged by chance.
+        of_word = box_blur(kept, _WORD_WINDOW) / (box_blur(strokes, _WORD_WINDOW) + 1)
+        _add(remembered, window, to_uint8(kept * ramp(of_word, *_SAME_WORD), _DECAY))
     return remembered
 
 
 def _recall_opacity(before: OverlayTrack, luma: Grey, origin: _Origin, strokes: Plane) -> float | None:
     """The opacity that a group had in the previous frame; None if that didn't show it."""
-    unchanged = origin.find_unchanged(luma, before.luma)
-    if _mean(unchanged, strokes) < _FAMILIAR:
-        return None
-    return _mean(origin.fetch(before.accepted), unchanged * strokes) / _FULL
+    unchanged = strokes * origin.find_unchanged(luma, before.luma)
+    accepted = origin.fetch(before.accepted)
+    known = unchanged * (accepted > 0)
+    if known.sum() > _CONTINUED * strokes.sum():
+        return _mean(accepted, known) / _FULL
+    return 0.0 if unchanged.sum() > _FAMILIAR * strokes.sum() else None
 
 
 def _decide(seen: Plane, held: Plane, on_face: Plane, earlier: float | None, moves: bool) -> float:
     """The opacity of a group, given the `earlier` one if the previous frame showed the same strokes."""
     is_feature = _mean(on_face, held) > _ON_FACE
-    if earlier is not None and earlier > FADE_STEP / 2:
-        is_accepted = _mean(held, held) >= (_ACCEPTED if is_feature else _DROPPED)
-    elif is_feature or earlier is not None:
-        # What moves with the scene would be a part of that face, or a sign that alternates.
-        is_accepted = _is_distinct(seen) and _mean(seen, seen) >= _CERTAIN and not moves
+    if earlier:
+        is_accepted = _measure_strokes(held) >= _DROPPED
+    elif moves and (is_feature or earlier is not None):  # a part of that face, or a sign that would alternate
+        is_accepted = False
     else:
-        is_accepted = _is_distinct(seen) and _mean(seen, seen) >= _ACCEPTED
+        evidence = _EVIDENCE if earlier is None else _LATE_EVIDENCE
+        is_accepted = _is_distinct(seen, evidence) and (not is_feature or _measure_strokes(seen) >= _CERTAIN)
     if earlier is None:
         return float(is_accepted)
     return min(earlier + FADE_STEP, 1.0) if is_accepted else max(earlier - FADE_STEP, 0.0)
 
 
-def _is_distinct(seen: Plane) -> bool:
-    return np.count_nonzero(seen > _SURE) >= _MIN_SURE_PIXELS
+def _is_distinct(seen: Plane, evidence: Sequence[tuple[float, int]] = _EVIDENCE) -> bool:
+    return any(np.count_nonzero(seen > level) >= pixels for level, pixels in evidence)
 
 
-def _find_groups(plane: Grey, level: float) -> Iterator[tuple[_Window, Plane]]:
+def _measure_strokes(probability: Plane) -> float:
+    return _mean(probability, (probability > _STROKE).view(np.uint8))
+
+
+def _find_groups(plane: Grey, level: float = 0) -> Iterator[tuple[_Window, Plane]]:
     """Yield the window around each group of pixels above a level, and 1 on its strokes and between them."""
     height, width = plane.shape
     joined = cv.dilate(cv.compare(plane, level, cv2.CMP_GT), _GROUP_REACH)
@@ -236,7 +256,7 @@ def _offsets_in(window: _Window, flow: Plane, size: tuple[int, ...]) -> tuple[Pl
     return u, v
 
 
-def _mean(values: Plane | Grey, weights: Plane) -> float:
+def _mean(values: Plane | Grey, weights: Plane | Grey) -> float:
     return float(np.vdot(values, weights) / (weights.sum() + 1e-6))
 
 
