@@ -1,10 +1,12 @@
 """Measure how much lettering the overlay matte covers, and what it detects in clips without captions.
 
     python eval/overlay_matte.py --reels REELS --clean FOLDER... [--weights FILE] [--out FOLDER]
+                                 [--renders FOLDER...]
 
 Each frame is examined alone, without the help of its neighbours or the protection of faces.
 REELS holds the videos that `LETTERING` names. With --out, every frame with lettering and the worst frame of
-each other clip are written there, with the matte in magenta.
+each other clip are written there, with the matte in magenta. --renders names folders with whole renders of
+the reels, and counts the pixels of the lettering that differ from the source by more than 24 levels.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ from scenivid.perception.overlays import WEIGHTS, CompiledOverlayNetwork, Overla
 from scenivid.stages.overlays.tracking import track_overlays
 
 _COLOUR_TOLERANCE = 28
+_MAX_DIFFERENCE = 24
 _FRAME_STEP = 10
 """Clips without captions are examined at this interval."""
 
@@ -103,6 +106,19 @@ def _measure_lettering(network: OverlayNetwork, reels: Path, out: Path | None) -
                 print(f"{video}, {one.kind}: {covered.mean():.1%} of {covered.size} pixels")
 
 
+def _measure_renders(reels: Path, renders: Path) -> None:
+    for video, group in groupby(LETTERING, lambda one: one.video):
+        cases = list(group)
+        wanted = {one.frame for one in cases}
+        source, result = (dict(_read_frames(folder / f"{video}.mp4", wanted)) for folder in (reels, renders))
+        differences = [
+            cv2.absdiff(source[one.frame], result[one.frame]).max(2)[one.select(source[one.frame])]
+            for one in cases
+        ]
+        share = np.mean(np.concatenate(differences) > _MAX_DIFFERENCE)
+        print(f"{renders.name}/{video}: {share:.1%} of the lettering differs")
+
+
 def _measure_clean(network: OverlayNetwork, folder: Path, out: Path | None) -> None:
     shares: list[float] = []
     for path in sorted(folder.glob("*.mp4")):
@@ -124,10 +140,13 @@ def main() -> None:
     parser.add_argument("--clean", type=Path, nargs="+", default=[], help="folders of MP4s without captions")
     parser.add_argument("--weights", type=Path, default=WEIGHTS)
     parser.add_argument("--out", type=Path)
+    parser.add_argument("--renders", type=Path, nargs="+", default=[])
     args = parser.parse_args()
     network = CompiledOverlayNetwork(args.weights)
     if args.reels:
         _measure_lettering(network, args.reels, args.out)
+        for folder in args.renders:
+            _measure_renders(args.reels, folder)
     for folder in args.clean:
         _measure_clean(network, folder, args.out)
 

@@ -5,8 +5,9 @@ from fractions import Fraction
 import cv2
 import numpy as np
 import pytest
+from small_runs import read_array
 
-from scenivid import StylizeSettings, frames
+from scenivid import StylizeSettings, frames, stylize
 from scenivid.pixels import Clip
 from scenivid.stages.overlays.cards import add_card
 from scenivid.stages.overlays.copying import copy_overlays
@@ -172,3 +173,19 @@ def test_only_anime_and_scene_keep_captions_by_default():
     images, mask = captioned(1)
     assert kept == {"anime", "scene"}
     assert np.abs(run(images, captions="stylize") - images)[:, mask].mean() > 3
+
+
+@pytest.mark.torch
+def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path):
+    from simulated_cuda import SimulatedCuda
+
+    images, mask = captioned(3)
+    (tmp_path / "in").mkdir()
+    for number, image in enumerate(images):
+        cv2.imwrite(str(tmp_path / "in" / f"{number}.png"), image[..., ::-1])
+    with SimulatedCuda(monkeypatch).use():
+        options = {"style": "scene", "device": "cuda", "flow": "dis", "batch": 2, "codec": "ffv1"}
+        report = stylize(tmp_path / "in", tmp_path / "out.mkv", **options)
+    errors = np.abs(np.int16(read_array(tmp_path / "out.mkv")[0].transpose(0, 2, 3, 1)) - images).max(3)
+    assert report.settings["device"] == "cuda"
+    assert (errors[:, mask] > 2).mean() < 0.01 and errors[:, :60].mean() > 3

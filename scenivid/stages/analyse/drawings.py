@@ -27,13 +27,13 @@ _MAX_UNMATCHED_IN_WINDOW = 0.3
 _MAX_CHANGED_IN_WINDOW = 0.3
 """The same for small changes of high contrast, such as a new digit or a blink, in a draft."""
 _CHANGED = 0.5
-"""The value from which a single such change makes any other run draw the frame."""
-_MAX_ENTERED = 0.02
-"""Share of a frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
+"""The value from which a single such change makes a frame busy in any other run."""
 _EDGE_MARGIN = 2
 """Pixels of the flow by which such a change reaches beyond its cause."""
+_MAX_ENTERED = 0.02
+"""Share of a frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
 _MAX_UNMATCHED_SKIN = 0.42
-"""Share of such a window that may be skin without a match. Above a half, hands visibly lag or tear."""
+"""Share of `_WINDOW` that may be skin without a match. Above a half, hands visibly lag or tear."""
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
 _WORD_WINDOW = (12, 5)
