@@ -5,8 +5,8 @@ Each view is measured by the estimators that a shot's first frame uses. The best
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from itertools import combinations, permutations
 from math import inf
 
@@ -16,21 +16,24 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.dissolves import drop_mixed_views
 from scenivid.anime.faces.cast import NO_ROLE, Role
 from scenivid.anime.faces.design_choice import choose_design
+from scenivid.anime.faces.looks import Looks, group_looks, wear_looks
 from scenivid.anime.faces.palette import iris_colour
 from scenivid.anime.paints.heads import measure_head
 from scenivid.anime.paints.painting import SourceFrame
 from scenivid.anime.paints.palette import ColourView, decide_complexion
 from scenivid.imaging.fields import average_areas
+from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.accessories import Accessories
-from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.faces.appearance import CUES, Appearance
 from scenivid.perception.faces.colours import colour_estimator
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
 from scenivid.perception.faces.glasses import Rims, update_rims
+from scenivid.perception.faces.look_cues import TRAITS, read_cues
 from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
-from scenivid.perception.faces.traits import FaceTraits, rate_view
+from scenivid.perception.faces.traits import FaceTraits, average_traits, rate_view
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
@@ -51,10 +54,17 @@ _SAME_PLACE = 3.0
 _SETTING_SIZE = (18, 32)
 _SAME_SETTING = 0.12
 """The median difference between two such images of one take."""
+_OF_FACE = ["face" in name for name in CUES]
+_SAME_FACE = 0.25
+"""Two views show one person if all those `CUES` are below this. The most alike strangers in the test clips
+reach 0.39."""
 _LIPSTICK = 0.6
 """The share of somebody's views that must show it. Food and coloured light redden lips in single ones."""
 _POOR = 0.02
 """Added to each view's weight, so that somebody who is seen only in profile gets a character too."""
+_COVERED = (0.04, 0.12)
+_COVERED_WEIGHT = 0.05
+"""A ramp of `Cover.share`, and the factor of a view's weight for the skin at its end."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -75,6 +85,12 @@ class FaceView:
     """What its landmarks show, if it has any."""
     setting: Plane
     """The frame as a few pixels of RGB, [3, h, w]."""
+    covered: float
+    """`Cover.share`."""
+    pts_s: float
+    """The presentation time."""
+    cues: Mapping[str, Array]
+    """The result of `read_cues`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -85,6 +101,8 @@ class Survey:
     roles: tuple[Role, ...] = ()
     portraits: tuple[tuple[float, HeadPlace], ...] = ()
     """The time and the place of the best view of each, except for those that `include` has added."""
+    looks: Mapping[int, Mapping[str, Looks]] = field(default_factory=dict)
+    """By the index of each person whose look changes, and by the traits that do."""
 
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:
@@ -92,15 +110,18 @@ class Survey:
         views = drop_mixed_views(views)
         reaches, faded = _follow_heads(views)
         views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
+        reaches |= dict.fromkeys(_pair_makeovers(views), inf)
         indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
         groups = [[views[index] for index in group] for group in _drop_obscured(indices, views, reaches)]
         groups = [group for group in groups if any(view.is_confirmed for view in group)]
         groups.sort(key=lambda group: -sum(map(_weigh, group)))
         best = [max(group, key=_weigh) for group in groups]
+        looks = list(map(_find_looks, groups))
         return cls(
             tuple(map(_enrol, groups)),
-            tuple(map(_decide_role, groups)),
+            tuple(map(_decide_role, groups, looks, best)),
             tuple((view.time_s, view.place) for view in best),
+            {index: one for index, one in enumerate(looks) if one},
         )
 
     def include(self, face: Appearance) -> tuple[Survey, int]:
@@ -116,16 +137,17 @@ class Survey:
         role = self.roles[index]
         worn = self.roster[index].accessories
         assert role.complexion is not None and worn is not None
-        choices = CharacterChoices(beard=None if worn.beard.on else "none")
+        has_beard = worn.beard.on if role.has_beard is None else role.has_beard
+        choices = CharacterChoices(beard=None if has_beard else "none")
         if has_paints:
             hair = role.complexion.hair
             choices |= CharacterChoices(tuple(role.complexion.skin), None if hair is None else tuple(hair))
         if role.traits and role.facial_hair:
-            has_lipstick = role.traits.lipstick and not worn.beard.on
+            has_lipstick = role.traits.lipstick and not has_beard
             choices |= CharacterChoices(
                 eyes=tuple(iris_colour(role.traits.iris, worn.glasses.level)),
                 design=choose_design(role.traits),
-                beard=role.facial_hair.cut if worn.beard.on else None,
+                beard=role.facial_hair.cut if has_beard else None,
                 lips=tuple(role.complexion.skin * role.traits.lips) if has_lipstick else "none",
             )
         return choices
@@ -136,7 +158,7 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
     views = []
     for person, seen in people.with_faces:
         head = people.head(seen.track.number, frame.canvas)
-        if (filmed := measure_head(frame.canvas, frame.matte, head.face)) is None:
+        if (filmed := measure_head(head, frame.matte)) is None:
             continue
         has_mesh = seen.visibility.mesh.on
         shapes = None
@@ -156,6 +178,9 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
             accessories=person.accessories,
             shapes=shapes,
             setting=average_areas(frame.coarse, _SETTING_SIZE),
+            covered=filmed.covered,
+            pts_s=float(frame.clip.pts[0]),
+            cues=read_cues(head, list(TRAITS)) if seen.traits else {},
         )
         views.append(view)
     return views
@@ -188,6 +213,14 @@ def _follow_heads(views: Sequence[FaceView]) -> tuple[dict[tuple[int, int], floa
     return reaches, faded
 
 
+def _pair_makeovers(views: Sequence[FaceView]) -> Iterator[tuple[int, int]]:
+    """Pair views whose faces are nearly identical. By all their colours, dyed hair would keep them apart."""
+    for (first, one), (second, other) in combinations(enumerate(views), 2):
+        cues = one.appearance.differences(other.appearance) / list(CUES.values())
+        if (cues[_OF_FACE] < _SAME_FACE).all():
+            yield first, second
+
+
 def _drop_obscured(
     groups: Sequence[list[int]], views: Sequence[FaceView], pairs: Collection[tuple[int, int]]
 ) -> list[list[int]]:
@@ -208,22 +241,52 @@ def _weigh(view: FaceView) -> float:
     return (view.quality + _POOR) * view.colours.lighting
 
 
+def _combine_accessories(views: Sequence[FaceView]) -> Accessories:
+    return Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
+
+
 def _enrol(views: Sequence[FaceView]) -> RosterEntry:
-    accessories = Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
     is_shown_twice = len({view.time_s for view in views}) < len(views)
-    return RosterEntry(tuple(view.appearance for view in views), accessories, is_shown_twice)
+    return RosterEntry(tuple(view.appearance for view in views), _combine_accessories(views), is_shown_twice)
 
 
-def _decide_role(views: Sequence[FaceView]) -> Role:
+def _find_looks(views: Sequence[FaceView]) -> dict[str, Looks]:
+    """The looks of each trait that clearly changes among one person's views."""
+    found = {}
+    for trait in TRAITS:
+        clear = [view for view in views if trait in view.cues]
+        cues = [view.cues[trait] for view in clear]
+        if len(groups := group_looks(cues)) < 2:
+            continue
+        members = [[clear[index] for index in group] for group in groups]
+        roles = (replace(_average(own), has_beard=_combine_accessories(own).beard.on) for own in members)
+        labelled = sorted((index, look) for look, group in enumerate(groups) for index in group)
+        indices, looks = np.transpose(labelled)
+        times_s = np.array([view.pts_s for view in clear])
+        found[trait] = Looks(tuple(roles), times_s[indices], np.array(cues)[indices], looks)
+    return found
+
+
+def _decide_role(views: Sequence[FaceView], looks: Mapping[str, Looks], portrait: FaceView) -> Role:
+    """The role with the look of its portrait."""
+    worn = {trait: one.expect(portrait.pts_s) for trait, one in looks.items()}
+    return wear_looks(_average(views), looks, worn)
+
+
+def _average(views: Sequence[FaceView]) -> Role:
+    bareness = lerp(1, _COVERED_WEIGHT, ramp(np.array([view.covered for view in views]), *_COVERED))
     complexion = decide_complexion(
-        [view.colours for view in views], list(map(_weigh, views)), [view.quality for view in views]
+        [view.colours for view in views],
+        list(bareness * list(map(_weigh, views))),
+        [view.quality for view in views],
     )
     if not (shaped := [view for view in views if view.shapes]):
         return Role(complexion)
     traits, facial_hair, rims = zip(*(view.shapes for view in shaped if view.shapes), strict=True)
     weights = np.array([_weigh(view) for view in shaped])
-    bearded, bespectacled, _ = np.array([view.accessories.evidence for view in shaped]).T + _POOR
-    mean = average_leaves(traits, weights)
+    worn = [(view.accessories.evidence + _POOR) * view.accessories.views for view in shaped]
+    bearded, bespectacled, _ = np.transpose(worn)
+    mean = average_traits(traits, weights)
     return Role(
         complexion,
         replace(mean, lipstick=float(mean.lipstick > _LIPSTICK)),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
 from scenivid.engine.chosen_faces import ChosenFaces
 from scenivid.engine.face_point import FacePoint
@@ -15,6 +16,10 @@ _BY_COLOURS = (
     "People are matched across shots by their colours, so one person may become several characters. To match"
     " them by their faces, run `scenivid weights fetch face-embedding`; --face-recognition off hides this"
     " note."
+)
+_LOOKS = (
+    "The person at {point} changes their {traits}, and each frame is drawn with the look that it shows. To"
+    " draw one look throughout, choose it with --character."
 )
 
 
@@ -33,10 +38,12 @@ def cast_people(
     has_paints = plan.layered and request.settings.auto_exposure == "on"
     characters = []
     for role, (time_s, place) in enumerate(survey.portraits):
-        choices = survey.describe(role, has_paints)
-        if faces is not None:
-            choices |= faces.choose_for_role(role)
+        chosen = faces.choose_for_role(role) if faces else CharacterChoices()
+        choices = survey.describe(role, has_paints) | chosen
+        x, y = place.centre
+        point = FacePoint.rounded(x, y, time_s)
         if str(choices):
-            x, y = place.centre
-            characters.append(f"{FacePoint.rounded(x, y, time_s)}:{choices}")
+            characters.append(f"{point}:{choices}")
+        if changing := [trait for trait in survey.looks.get(role, ()) if getattr(chosen, trait) is None]:
+            request.notes.append(_LOOKS.format(point=point, traits=" and ".join(changing)))
     return survey, faces, tuple(characters)

@@ -166,6 +166,7 @@ def persons_stage(
         first=request.shot.persons,
         workers=plan.workers,
         roles=survey.roles,
+        looks=survey.looks,
     )
 
 

@@ -192,7 +192,7 @@ class Studio:
         eyes = actor.face.eyes
         return mesh.Face(points, eyes + self.random.normal(0, self.noise, eyes.shape))
 
-    def classify(self, head):
+    def classify(self, head, cover):
         wears = (self.nearest(head.face.points[168, :2]) or Actor()).wears
         return np.float32([wears in ("beard", "moustache"), "glasses" in wears, wears == "sunglasses"])
 

@@ -71,7 +71,7 @@ def test_a_turned_beard_reaches_as_far_as_the_parser_sees_it_below_the_landmarks
 
 def draw_chin_patch(studio, monkeypatch, skin, factors, belief):
     """Draw a face with a patch on its chin that the parser takes for skin, and whose beard has `belief`."""
-    monkeypatch.setattr(accessories, "classify_accessories", lambda _: np.float32([belief, 0, 0]))
+    monkeypatch.setattr(accessories, "classify_accessories", lambda *_: np.float32([belief, 0, 0]))
     actor = Actor(y=50, unit=60, skin=skin)
     x, y = np.int32(actor.face.points[152, :2]).tolist()
     colour = (255 * np.multiply(skin, factors)).tolist()

@@ -12,11 +12,13 @@ from test_composited_runs import _assert_resume_and_workers_agree, write
 from test_people_runs import PORTRAITS
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.paints.palette import Complexion
 from scenivid.cli import main
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.face_point import parse_character
 from scenivid.perception.people import PeopleModels
+from scenivid.perception.people_parser import HAIR, MOUTH, people_parser
 from scenivid.stages.persons.stage import FollowPersons
 from scenivid.stages.shots import SegmentLengths
 from scenivid.ui.choices import Choices
@@ -78,6 +80,68 @@ def test_each_person_keeps_a_character_across_cuts_and_in_an_excerpt(dialogue, d
     excerpt = stylize(dialogue, tmp_path / "excerpt.mkv", replace(SETTINGS, start=Fraction(17, RATE)))
     assert excerpt.characters == whole.characters
     assert characters[17].designs == designs and abs(paints[17] - colours).max() < 4
+
+
+def dye(portrait):
+    """The first portrait with blue hair."""
+    hair = cv2.resize(people_parser()(np.float32(portrait / 255))[HAIR], (320, 320))[..., None]
+    return np.uint8(portrait + hair * (portrait[..., ::-1].astype(int) - portrait))
+
+
+def put_on_lipstick(portrait):
+    lips = cv2.resize(people_parser()(np.float32(portrait / 255))[MOUTH], (320, 320))[..., None]
+    return np.uint8(portrait + lips * (np.array([150, 15, 40]) - portrait))
+
+
+@pytest.fixture
+def makeover(tmp_path, monkeypatch):
+    """Red hair, blue hair, and the red hair in a warmer light. The cuts change nothing else."""
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    red = np.ascontiguousarray(PORTRAITS[:, :320])
+    shots = red, dye(red), np.uint8(red * (0.95, 0.9, 0.84))
+    return write(tmp_path / "in.mkv", [one for one in shots for _ in range(6)], RATE)
+
+
+def test_dyed_hair_is_another_look_of_one_person_and_other_light_is_not(makeover, drawn, tmp_path):
+    characters, paints = drawn
+    report = stylize(makeover, tmp_path / "whole.mkv", SETTINGS)
+    assert len(report.characters) == 1 and sum("changes their hair," in note for note in report.notes) == 1
+    redness = [paints[frame][1, 0] - paints[frame][1, 2] for frame in range(18)]
+    assert min(redness[:6] + redness[12:]) > 50 and max(redness[6:12]) < -50
+    assert abs(paints[5][0] - paints[6][0]).max() < 6 and characters[5].designs == characters[6].designs
+    whole = paints.pop(6)
+    stylize(makeover, tmp_path / "excerpt.mkv", replace(SETTINGS, start=Fraction(6, RATE)))
+    assert abs(paints[6] - whole).max() < 4
+
+
+def test_chosen_hair_holds_in_every_look(makeover, drawn, tmp_path):
+    report = stylize(makeover, tmp_path / "out.mkv", replace(SETTINGS, character=["50%,50%@0:hair=#00C000"]))
+    assert all(one[1, 1] > 100 > one[1, [0, 2]].max() for one in drawn[1].values())
+    assert not any("changes their" in note for note in report.notes)
+
+
+def test_workers_and_resumed_runs_draw_the_same_looks(makeover, tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(2, 2))
+    _assert_resume_and_workers_agree(makeover, tmp_path, SETTINGS)
+
+
+def test_lipstick_is_drawn_once_it_is_put_on(drawn, tmp_path):
+    bare = np.ascontiguousarray(PORTRAITS[:, :320])
+    source = write(tmp_path / "in.mkv", [bare] * 6 + [put_on_lipstick(bare)] * 6, RATE)
+    assert len(stylize(source, tmp_path / "out.mkv", SETTINGS).characters) == 1
+    assert [round(drawn[0][frame].traits.lipstick) for frame in (0, 5, 8, 11)] == [0, 0, 1, 1]
+
+
+def test_a_red_sticker_changes_the_skin_by_less_than_one_tone(drawn, tmp_path):
+    bare = np.ascontiguousarray(PORTRAITS[:, 320:])
+    skins = []
+    for name, image in (
+        ("bare", bare),
+        ("covered", cv2.circle(bare.copy(), (152, 178), 17, (230, 30, 60), -1)),
+    ):
+        stylize(write(tmp_path / f"{name}.mkv", [image] * 3, RATE), tmp_path / f"{name}-out.mkv", SETTINGS)
+        skins.append(drawn[1][0][0])
+    assert abs(skins[1] - skins[0]).max() < 255 * abs(Complexion(6).skin - Complexion(7).skin).max()
 
 
 def test_listed_characters_can_be_passed_back_and_select_their_persons(dialogue, drawn, tmp_path, capsys):

@@ -341,7 +341,7 @@ def test_rims_are_whole_even_if_the_filmed_ones_dont_show(rig, studio):
 def test_a_trait_outlasts_the_views_in_which_the_model_misses_it(rig, studio, monkeypatch, wears):
     views = count()
     monkeypatch.setattr(
-        accessories, "classify_accessories", lambda head: studio.classify(head) * (next(views) % 3 == 0)
+        accessories, "classify_accessories", lambda *seen: studio.classify(*seen) * (next(views) % 3 == 0)
     )
     for frame in range(12):
         rig(studio.scene(Actor(wears=wears, yaw=0.3 * (frame % 2))))

@@ -16,6 +16,7 @@ from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser as parts
 from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.accessory_model import classify_accessories
+from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.eye_places import find_eyes
 from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
 from scenivid.perception.people import PeopleModels
@@ -64,7 +65,7 @@ def test_the_built_in_models_find_the_eyes_and_tell_who_wears_glasses():
         assert (
             eyes.probabilities.min() > 0.5 and np.abs(eyes.places.centres - [(-0.5, 0), (0.5, 0)]).max() < 0.2
         )
-        assert (classify_accessories(head)[1] > 0.5) == glasses
+        assert (classify_accessories(head, Cover.find(head))[1] > 0.5) == glasses
 
 
 @pytest.mark.skipif(not wheel.find_optional(wheel.FACES), reason="needs the models of bodies")

@@ -21,6 +21,7 @@ from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.geometry import ellipse
 from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.frame_motion import PlaneMotion
@@ -71,7 +72,9 @@ class Figure:
 
 def place_face(x):
     matrix = np.array([[UNIT, 0, x], [0, UNIT, FACE_Y]], float)
-    return SimpleNamespace(centre=matrix[:, 2], unit=UNIT, roll=0.0, matrix=matrix)
+    return SimpleNamespace(
+        centre=matrix[:, 2], unit=UNIT, roll=0.0, matrix=matrix, outline=ellipse((0, 0), 1, 1)
+    )
 
 
 class Shot:

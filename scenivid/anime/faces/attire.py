@@ -29,13 +29,14 @@ class Attire:
 
     @classmethod
     def of(cls, seen: Accessories, choices: CharacterChoices, role: Role) -> Attire:
+        beard = seen.beard.level if role.has_beard is None else float(role.has_beard)
         return cls(
-            beard=float(choices.beard != "none") if choices.beard else seen.beard.level,
+            beard=float(choices.beard != "none") if choices.beard else beard,
             cut=choices.beard,
             glasses=float(choices.glasses != "none") if choices.glasses else seen.glasses.level,
             dark_lenses=float(choices.glasses == "dark") if choices.glasses else seen.dark_lenses.level,
             spared_rims=(choices.glasses != "none") * max(seen.glasses.level, seen.may_wear_glasses),
-            filmed_beard=max(seen.beard.level, choices.beard is not None),
+            filmed_beard=max(beard, choices.beard is not None),
             filmed_glasses=max(seen.glasses.level, choices.glasses is not None),
             filmed_dark_lenses=seen.dark_lenses.level,
             role=role,

@@ -23,6 +23,8 @@ class Role:
     facial_hair: FacialHair | None = None
     rims: Rims | None = None
     """These two are shapes. `Accessories` says whether they are worn."""
+    has_beard: bool | None = None
+    """Overrides that for one of a person's `Looks`."""
 
 
 NO_ROLE = Role()
@@ -40,6 +42,10 @@ class Cast:
     roles: Mapping[int, Role] = field(default_factory=dict)
     """By the number of each person who has one."""
     labels: Labels = field(default_factory=Labels)
+    looks: Mapping[int, Mapping[str, int]] = field(default_factory=dict)
+    """By the number of each person who has `Looks`, the index of the current one for each trait."""
+    restyled: tuple[int, ...] = ()
+    """The numbers of those whose look has changed since the previous frame."""
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)

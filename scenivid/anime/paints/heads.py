@@ -7,12 +7,13 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, PersonColours, head_view
+from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, TONES, PersonColours, head_view
+from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import Head
 from scenivid.perception.matte import Matte
 
 _RADIUS = np.hypot(*(np.indices((CROP_PX, CROP_PX)) - (CROP_PX - 1) / 2)) * CROP_UNITS / CROP_PX
@@ -34,6 +35,10 @@ _PURITY = 4
 """Power of the matte in a pixel's weight. Its soft border holds other things."""
 _BLURRED = (16, 6)
 """Pixels per head unit over which the margin of a skin tone grows by one step."""
+_COVER_BIAS = 4.0
+_MAY_BE_DARK = (4.0, 5.5)
+"""The steps that are added to a tone for each unit of `Cover.share`, and the estimated tone over which they
+are. The less the model sees of a dark face, the nearer to a medium tone is its estimate."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -42,32 +47,45 @@ class FilmedHead:
 
     face: Face
     crop: Array
-    """Its `head_view`, RGB."""
+    """Its `head_view` without its cover, RGB."""
     filmed: Array
     """As in `Swatches`."""
     hair_shows: float
     """0 if the hair's colour couldn't be measured, and 1 if it could."""
+    covered: float
+    """`Cover.share`."""
+    covered_crop: Array
+    """`crop` as it was filmed."""
 
     def estimate_colours(self, model: Callable[[Array], PersonColours]) -> PersonColours:
+        """Painting a cover out can mislead the model too, so skin that may be dark gets the darker tone."""
         colours = model(self.crop)
-        return replace(colours, tone_margin=colours.tone_margin + ramp(self.face.unit, *_BLURRED))
+        may_be_dark = ramp(colours.tone, *_MAY_BE_DARK)
+        darker = max(model(self.covered_crop).tone - colours.tone, 0) if self.covered and may_be_dark else 0
+        tone = min(colours.tone + may_be_dark * (darker + _COVER_BIAS * self.covered), float(TONES[-1]))
+        return replace(colours, tone=tone, tone_margin=colours.tone_margin + ramp(self.face.unit, *_BLURRED))
 
 
-def measure_head(source: Canvas, matte: Matte, face: Face) -> FilmedHead | None:
-    """Measure a face of `source`; None if the matte has no skin there."""
+def measure_head(head: Head, matte: Matte) -> FilmedHead | None:
+    """Measure what is bare of a head; None if the matte has no skin there."""
+    face = head.face
     view = head_view(face.centre, face.unit, face.roll)
-    to_matte = invert(View.over((0, 0, *source.size[::-1]), matte.size).matrix)
+    to_matte = invert(View.over((0, 0, *head.frame.size[::-1]), matte.size).matrix)
     skin, hair = (
         warp_affine(one, compose(to_matte, view.matrix), view.size) for one in (matte.skin, matte.hair)
     )
     if skin[_FACE].mean() < _LEAST_SKIN:
         return None
-    crop = view.read(source)
+    cover = Cover.find(head)
+    covered_crop = view.read(head.frame)
+    crop = cover.paint_out(covered_crop, view)
+    skin *= 1 - cover.on(view)
     filmed = [
         _average_lit(crop[_FACE], skin[_FACE]),
         _average_lit(crop[_AROUND_FACE], hair[_AROUND_FACE]),
     ]
-    return FilmedHead(face, crop, np.array(filmed), ramp(hair[_AROUND_FACE].mean(), *_SOME_HAIR))
+    hair_shows = ramp(hair[_AROUND_FACE].mean(), *_SOME_HAIR)
+    return FilmedHead(face, crop, np.array(filmed), hair_shows, cover.share, covered_crop)
 
 
 def _average_lit(colours: Array, matte: Array) -> Array:

@@ -159,17 +159,20 @@ class PaintMixer:
             if seen.replaced and is_clear_view(cast.people.head(seen.track.number, frame.canvas))
         }
         is_changing = handover.light or handover.content or recast
-        if waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):
+        is_restyled = bool(cast.restyled) and not handover.content
+        if is_restyled or waited_s >= (_TRANSITION_INTERVAL_S if is_changing else _INTERVAL_S):
             persons |= self._measure(persons, cast, frame)
             waited_s = 0.0
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
+        if is_restyled:
+            recast |= dict.fromkeys(cast.restyled, 1.0)
         persons = {
             number: one.settle(elapsed_s, max(handed_over, recast.get(number, 0)))
             for number, one in persons.items()
         }
         if moved.map is None or not persons:
             return self._map_afresh(persons, frame, waited_s)
-        share = max(approach_share(elapsed_s, _MAP_S), handed_over)
+        share = max(approach_share(elapsed_s, _MAP_S), handed_over, is_restyled)
         paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
         return PaintState(persons, waited_s, paint_map)
 
@@ -195,7 +198,7 @@ class PaintMixer:
             )
             for person, seen in cast.people.with_faces
             if seen.is_seen and not (only_new and person.number in known)
-            if (head := measure_head(frame.canvas, frame.matte, seen.track.face))
+            if (head := measure_head(cast.people.head(seen.track.number, frame.canvas), frame.matte))
         }
 
     def _observe(

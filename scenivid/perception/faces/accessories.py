@@ -14,6 +14,7 @@ import numpy as np
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
+from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.facial_hair import rate_tuft
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
@@ -79,12 +80,13 @@ class Accessories:
         if 0 < time_s - self.time_s < _SPACING_S * (1 + (self.views * (1 - self.doubt)).max()):
             return self
         weights = np.full(len(self.views), _WITHOUT_MESH)
-        seen = classify_accessories(head)
+        cover = Cover.find(head)
+        seen = classify_accessories(head, cover)
         if has_mesh:
             raised = seen[0] * _TUFT_ODDS ** rate_tuft(head)
             seen[0] = raised / (raised + 1 - seen[0])
             seen[2] *= ramp(head.parsed_eyes.min(), *_HIDDEN_EYES)
-            uncovered = head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1)
+            uncovered = head.at(head.visible * (1 - cover.things), head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, seen, weights / views)

@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.imaging.geometry import Array, View
+from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.head_network import HeadNetwork
 
@@ -24,10 +25,11 @@ _NOISE = 0.015  # added to theirs before dividing by it
 _LIMIT = 2.0
 
 
-def classify_accessories(head: Head) -> Array:
-    """The probability of each of `OUTPUTS`, from the face and its mirror image."""
+def classify_accessories(head: Head, cover: Cover) -> Array:
+    """The probability of each of `OUTPUTS`, from the face without its cover, and from its mirror image."""
     face = head.face
-    image = normalise(View.square(face.centre, CROP_UNITS * face.unit, CROP_PX, face.roll).read(head.frame))
+    view = View.square(face.centre, CROP_UNITS * face.unit, CROP_PX, face.roll)
+    image = normalise(cover.paint_out(view.read(head.frame), view))
     logits = np.mean([_load()(np.ascontiguousarray(one)) for one in (image, image[..., ::-1])], 0).ravel()
     return np.asarray(1 / (1 + np.exp(-logits)))
 

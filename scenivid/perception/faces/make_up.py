@@ -47,7 +47,7 @@ def find_make_up(head: Head) -> Array:
     window = find_window(skin > _SKIN[0], _SURROUND_PX)
     brightness = head.brightness[window]
     lit = ramp(brightness, *_SUNLIT) * ramp(brightness, *_SHADED)
-    tint = _measure_tint(head, head.relative[window])
+    tint = measure_tint(head.relative[window], -head.to_relative(np.ones(3)))
     tinted = gaussian_blur(ramp(tint, *_BOLD) * ramp(skin[window], *_SKIN) * lit, FINE)
     paint = np.zeros(skin.shape, np.float32)
     for inside in _list_patches(tinted):
@@ -60,7 +60,7 @@ def find_make_up(head: Head) -> Array:
 def measure_eye_shadow(head: Head) -> tuple[float, Array]:
     """How clearly both upper lids are coloured, 0..1, and their RGB divided by the skin's."""
     points = head.face.mesh[_UPPER_LIDS]
-    tint = _measure_tint(head, head.at(head.relative, points)).mean(1).min()
+    tint = measure_tint(head.at(head.relative, points), -head.to_relative(np.ones(3))).mean(1).min()
     return ramp(tint, *_EYE_SHADOW) * float(head.probability(FACE, points).min()), head.colours(points).mean(
         (0, 1)
     )
@@ -87,9 +87,13 @@ def _list_patches(plane: Array) -> list[Array]:
     ]
 
 
-def _measure_tint(head: Head, relative: Array) -> Array:
-    """How far the hue of values of `Head.relative` lies from that of the skin in any light."""
-    own_red, own_yellow = (-head.to_relative(np.ones(3))[1:]).tolist()
+def measure_tint(relative: Array, skin: Array) -> Array:
+    """How far the hue of values of `Head.relative` lies from that of the skin in any light.
+
+    Args:
+        skin: its colour minus white, in the same units.
+    """
+    _, own_red, own_yellow = skin.tolist()
     _, red, yellow = cv.split(relative)
     along = (red * own_red + yellow * own_yellow) / (own_red**2 + own_yellow**2 + 1e-3)
     along = (along + 1).clip(*_SATURATIONS) - 1

@@ -5,7 +5,9 @@ Lengths are in head units, contrasts in log brightness, and a pair of thresholds
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
 
 import numpy as np
 
@@ -13,8 +15,9 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, compose, curve, lerp
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.trees import blend_leaves
-from scenivid.perception.faces.face import CHEEKS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.imaging.trees import average_leaves, blend_leaves
+from scenivid.perception.faces.cover import Cover
+from scenivid.perception.faces.face import BROWS, CHEEKS, EYE_RINGS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.facial_hair import contrast_of_hair
 from scenivid.perception.faces.head import FINE_GRID, Head
 from scenivid.perception.faces.make_up import measure_eye_shadow
@@ -36,6 +39,17 @@ _GOOD_VIEW = (0.7, 0.9)  # the share of the mesh that nothing covers
 _CLEAR_VIEW = 0.6  # the `rate_view` from which a face can prove to be another person's
 _RESOLVED = (22, 42)  # the `Face.unit` at which creases show
 _IRIS_RESOLVED = (20, 32)  # the same for the colour of an iris
+
+_FEATURES = (
+    ("eye_opening", "eye_tilt", "eye_apex", "lashes", "crease", "iris"),
+    ("eye_shadow", "lids"),
+    ("brow", "brow_thickness", "brow_height"),
+    ("whiskers", "thin_moustache", "lips", "lipstick"),
+    ("age",),
+)
+"""The traits that need a bare eye, two bare eyes, bare brows, a bare mouth, and bare creases."""
+_COVERED = 0.3  # the share of a feature's points from which it isn't bare
+_UNSEEN = 1e-3  # `FaceTraits.bare` then
 
 # Facial hair and lips. Lists are mesh points.
 _MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
@@ -128,6 +142,8 @@ class FaceTraits:
     """How clearly a line of sparse hair shows on the upper lip, 0..1. `Accessories` misses those."""
     lipstick: float = 0.0
     """How clearly `lips` is its colour, 0..1."""
+    bare: Array = field(default_factory=lambda: np.ones(len(_FEATURES)))
+    """For each part of the face, the share of the views that showed it. Without any, its traits are plain."""
 
 
 PLAIN_TRAITS = FaceTraits(
@@ -164,7 +180,17 @@ def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
         return before
     total = before.evidence + weight
     share = min(weight / total, _LARGEST_SHARE)
-    return replace(blend_leaves(before, _measure(head), share), evidence=total)
+    return replace(average_traits([before, _measure(head)], [1 - share, share]), evidence=total)
+
+
+def average_traits(views: Sequence[FaceTraits], weights: Sequence[float] | Array) -> FaceTraits:
+    """The weighted mean of each trait over the views that show its part of the face."""
+    means: dict[str, Any] = {
+        name: np.average([getattr(view, name) for view in views], 0, bare * weights)
+        for names, bare in zip(_FEATURES, np.transpose([view.bare for view in views]), strict=True)
+        for name in names
+    }
+    return replace(average_leaves(views, weights), **means)
 
 
 def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits:
@@ -184,17 +210,60 @@ def is_clear_view(head: Head) -> bool:
     return rate_view(head) > _CLEAR_VIEW
 
 
+def shows_mouth(cover: Cover) -> bool:
+    """Whether the lips and the place of a beard are bare."""
+    return _is_bare(cover, LIPS + _CHIN + _MOUSTACHE[0] + _MOUSTACHE[1])
+
+
+def sample_lips(cover: Cover) -> Array:
+    """Points on their bare part in head coordinates, [n, 2]. In a turn, the far half shows the background."""
+    face = cover.head.face
+    across = face.frontal[LIPS, 0] * np.sign(face.yaw)
+    is_near = across <= np.quantile(across, np.interp(abs(face.yaw), _LIPS_YAWS, _LIPS_IN_VIEW))
+    points = lerp(face.mesh[LIPS], face.mesh[MOUTH_TOP + MOUTH_BOTTOM], _ACROSS_LIPS)[:, is_near]
+    hidden = cover.hides(points)
+    return np.asarray(points[hidden <= np.median(hidden)])
+
+
+def measure_whiskers(head: Head) -> float:
+    """`FaceTraits.whiskers`."""
+    lip, chin = (
+        np.log10(head.probability(FACIAL_HAIR, head.face.mesh[points]).mean() + 1e-6)
+        for points in (_MOUSTACHE, _CHIN)
+    )
+    return float(max(lip, chin - _CHIN_DOUBT))
+
+
+def _is_bare(cover: Cover, points: Array | list[int]) -> bool:
+    return bool(cover.hides(cover.head.face.mesh[points]).mean() < _COVERED)
+
+
 def _measure(head: Head) -> FaceTraits:
     head = head if head.grid == FINE_GRID else replace(head, grid=FINE_GRID)
+    cover = Cover.find(head)
+    eyes = [side for side, ring in enumerate(EYE_RINGS) if _is_bare(cover, ring)]
+    has_creases = all(_is_bare(cover, path) for path in (*FOLDS, _FOREHEAD))
+    is_bare = bool(eyes), len(eyes) == 2, _is_bare(cover, BROWS), shows_mouth(cover), has_creases
+    plain = {
+        name: getattr(PLAIN_TRAITS, name)
+        for names, shows in zip(_FEATURES, is_bare, strict=True)
+        for name in names
+        if not shows
+    }
+    return replace(_measure_all(cover, eyes or [0, 1]), bare=np.where(is_bare, 1, _UNSEEN), **plain)
+
+
+def _measure_all(cover: Cover, eyes: list[int]) -> FaceTraits:
+    head = cover.head
     face = head.face
     mesh = face.mesh
     lids = face.lids
     resolved = ramp(face.unit, *_RESOLVED)
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
-    iris, lashes, crease = _eyes(head)
+    iris, lashes, crease = _eyes(head, eyes)
     eye_shadow, lid_colour = measure_eye_shadow(head)
     brow, thickness = _brows(head)
-    whiskers = _facial_hair(head)
+    whiskers = measure_whiskers(head)
     folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
     furrows = _crease(head, mesh[_FOREHEAD[1:-1]], _ACROSS_FURROW)
     furrows *= ramp(head.probability(FACE, mesh[[*_FOREHEAD, 10]]).min(), *_BARE)
@@ -202,7 +271,7 @@ def _measure(head: Head) -> FaceTraits:
     wrinkled = ramp(folds * (1 - face.smile) + furrows, *_WRINKLED)
     # Deep-set eyes under heavy brows are dark too.
     lashes *= ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS)
-    lips = _lips(head)
+    lips = _lips(cover)
     return FaceTraits(
         eye_opening=float(face.openings.max()),
         eye_tilt=face.drop([33, 263], [133, 362]) / float(face.eye_widths.mean()),
@@ -227,13 +296,9 @@ def _measure(head: Head) -> FaceTraits:
     )
 
 
-def _lips(head: Head) -> Array:
-    """Their colour. Lipstick is taken where it is purest. In a turn, their far half shows the background."""
-    face = head.face
-    across = face.frontal[LIPS, 0] * np.sign(face.yaw)
-    is_near = across <= np.quantile(across, np.interp(abs(face.yaw), _LIPS_YAWS, _LIPS_IN_VIEW))
-    points = lerp(face.mesh[LIPS], face.mesh[MOUTH_TOP + MOUTH_BOTTOM], _ACROSS_LIPS)[:, is_near]
-    colours = head.colours(points.reshape(-1, 2))
+def _lips(cover: Cover) -> Array:
+    """Their colour. Lipstick is taken where it is purest."""
+    colours = cover.head.colours(sample_lips(cover))
     usual = np.median(colours, 0)
     if usual[0] < _NOT_RED * usual[1]:
         return np.asarray(usual)
@@ -258,19 +323,11 @@ def _thin_moustache(head: Head) -> float:
     return float(ramp(depth, *_THIN_MOUSTACHE) * soft_light * (1 - _SMILE_DOUBT * face.smile))
 
 
-def _facial_hair(head: Head) -> float:
-    lip, chin = (
-        np.log10(head.probability(FACIAL_HAIR, head.face.mesh[points]).mean() + 1e-6)
-        for points in (_MOUSTACHE, _CHIN)
-    )
-    return float(max(lip, chin - _CHIN_DOUBT))
-
-
-def _eyes(head: Head) -> tuple[Array, float, float]:
-    """The colour of the iris, the lashes and the crease."""
+def _eyes(head: Head, sides: list[int]) -> tuple[Array, float, float]:
+    """The colour of the iris, the lashes and the crease, from one eye or from both."""
     face = head.face
-    patches = np.empty((2, *_EYE.size, 3))
-    for patch, lids, width in zip(patches, face.lids, face.eye_widths, strict=True):
+    patches = np.empty((len(sides), *_EYE.size, 3))
+    for patch, lids, width in zip(patches, face.lids[sides], face.eye_widths[sides], strict=True):
         eye = compose(face.matrix, np.column_stack([np.diag([lids[0, 0] - lids[8, 0], width]), lids[16]]))
         patch[:] = head.divide_by_skin(_EYE.then(eye).read(head.frame))
     luma = patches @ LUMA

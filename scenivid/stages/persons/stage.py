@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
@@ -12,6 +12,7 @@ from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.faces.cast import Cast, Role
 from scenivid.anime.faces.coverage import map_heads
+from scenivid.anime.faces.looks import Looks, follow_looks
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import split
@@ -39,7 +40,9 @@ class PersonsState:
 
     def for_preview(self) -> PersonsState:
         """What holds at any frame size."""
-        return PersonsState(Cast(self.cast.people.without_faces()), PaintState(self.paints.persons))
+        return PersonsState(
+            Cast(self.cast.people.without_faces(), looks=self.cast.looks), PaintState(self.paints.persons)
+        )
 
 
 @dataclass(eq=False)
@@ -56,6 +59,8 @@ class FollowPersons(Stage):
     workers: int = 1
     roles: Sequence[Role] = ()
     """For each person of the tracker's roster."""
+    looks: Mapping[int, Mapping[str, Looks]] = field(default_factory=dict)
+    """As in `Survey`."""
     labeller: Labeller = field(default_factory=Labeller)
     _cast: Cast | None = None
     """Tracking runs ahead of the paints, which save both in `_state`."""
@@ -113,7 +118,7 @@ class FollowPersons(Stage):
         people = self.tracker.track(before.people, canvas, float(pts), motion, matte, part.handovers[index])
         choices = {one.number: self._ask(pts, one, people.persons, before) for one in people.persons}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
-        cast = Cast(people, choices, self.mixer is not None, roles)
+        cast = follow_looks(before, Cast(people, choices, self.mixer is not None, roles), self.looks, canvas)
         self._cast = replace(cast, people=people.without_heads())
         return cast, canvas, motion
 
