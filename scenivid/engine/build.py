@@ -232,8 +232,7 @@ def _backend(
     backend = TensorBackend(plan.format, shots, torch.device(request.device), plan.batch, models.tile)
     if backend.device.type == "cpu":
         return backend, None
-    needs_rgb = plan.effects or plan.colour_memory or plan.keeps_captions
-    backend.output_layout = None if needs_rgb else request.output_layout
+    backend.output_layout = None if plan.effects or plan.colour_memory else request.output_layout
     may_tile = request.settings.tile == "auto" and models.stylizer.native_tile is None
     tiles = smaller_tiles(models.tile or max(plan.format.inference_size)) if may_tile else []
     return backend, MemoryFallback(backend, plan.serial, tiles, request.notes)

@@ -40,7 +40,7 @@ HAND_SIDE = 224
 _LANDMARKER_SIDE = 256
 
 _HAND_DEPTH_SCALE = 0.4
-"""MediaPipe's `normalize_z`: the hand model's depth is this share of that in pixels."""
+"""MediaPipe's normalize_z: the hand model's depth is this share of that in pixels."""
 
 YUNET_MULTIPLE = 32
 """YuNet takes any height and width that are multiples of this."""

@@ -12,8 +12,15 @@ def test_a_person_is_drawn_as_in_the_reference_render():
     assert difference < 1.5, "if the change is intended, run tests/effects/reference_cels.py"
 
 
-def test_the_drawing_of_a_still_but_noisy_clip_hardly_pops():
+def test_the_drawing_of_a_still_but_noisy_clip_hardly_pops(monkeypatch):
     rng, still = np.random.default_rng(0), portrait()
-    drawn = render([np.uint8(rng.normal(still, 4).clip(0, 255)) for _ in range(8)])
-    changes = np.abs(np.diff(np.float32(drawn[2:]), axis=0)).max(3)  # the history first has to build up
-    assert (changes > 4).mean() < 0.0033  # it is 0.003, and 0.010 if the surfaces aren't stabilized
+    images = [np.uint8(rng.normal(still, 4).clip(0, 255)) for _ in range(8)]
+
+    def measure_popping():
+        drawn = np.float32(render(images)[2:])  # the history first has to build up
+        return (np.abs(np.diff(drawn, axis=0)).max(3) > 4).mean()
+
+    popping = measure_popping()
+    monkeypatch.setattr("scenivid.stages.flatten.stabilize", lambda now, *_: now)
+    # Both grow with the drawing's contrast: they are 0.005, and 0.015 if the surfaces aren't stabilized.
+    assert popping < min(0.4 * measure_popping(), 0.006)

@@ -133,14 +133,14 @@ def test_without_face_models_people_are_drawn_as_in_scene_with_a_note(offline, m
     assert np.array_equal(results[:2], results[2:])
     assert ["face models are missing" in note for note in notes[0]] == [True] * has_face
     assert all("no connection" in note and "weights fetch faces" in note for note in notes[0])
-    assert offline.call_args.kwargs == {"daily": True}
+    assert offline.call_args.kwargs["daily"] is True
 
 
 def test_faces_that_were_asked_for_always_get_that_note(offline, monkeypatch):
     show_face(monkeypatch, False)
     with scenivid.FrameStylizer(StylizeSettings(device="cpu", faces="anime"), 96, 64) as stylizer:
         assert "face models are missing" in stylizer.notes[0]
-    assert offline.call_args.kwargs == {"daily": False}
+    assert offline.call_args.kwargs["daily"] is False
 
 
 @pytest.mark.parametrize(

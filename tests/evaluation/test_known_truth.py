@@ -44,8 +44,8 @@ def test_stable_and_plainly_unstable_controls_get_the_right_verdict():
     assert [one for one in plain if not one.is_right] == []
 
 
-@pytest.mark.parametrize("quick", [True, False])
-def test_a_wall_that_slowly_turns_red_drifts_and_is_located(tmp_path, monkeypatch, quick):
+@pytest.mark.parametrize(("quick", "first"), [(True, 2), (False, 0)])
+def test_a_wall_that_slowly_turns_red_drifts_and_is_located(tmp_path, monkeypatch, quick, first):
     monkeypatch.setattr(flicker, "_QUICK_PAIRS", (4, 4))
     monkeypatch.setattr(drift, "_QUICK_SAMPLES", 7)
     source = np.array([PAN[0]] * 16)
@@ -55,11 +55,11 @@ def test_a_wall_that_slowly_turns_red_drifts_and_is_located(tmp_path, monkeypatc
     assert (
         str(report)
         == report.to_dict()["verdict"]
-        == "The result drifts (most at the bottom right, at 1.00 s)."
+        == f"The result drifts (most at the bottom right, at {1 + first / 12:.2f} s)."
     )
     assert report.value("drift") == pytest.approx(16 * 20 / (48 * 64), rel=0.2)
     page = unescape(write_report(report, tmp_path).read_text("utf-8"))
-    assert report.verdict in page and "Worst drift" in page and "from frame 0 to 12" in page
+    assert report.verdict in page and "Worst drift" in page and f"from frame {first} to {first + 12}" in page
 
 
 def test_a_new_grade_after_a_cut_is_no_drift(tmp_path):

@@ -11,7 +11,7 @@ from small_runs import read_array
 import scenivid
 
 RELEASES = sorted(path.stem for path in FORMATS.glob("*.txt"))
-REDRAWN = {"1.5.0", "1.7.0", "1.8.0"}
+REDRAWN = {"1.5.0", "1.6.0", "1.7.0", "1.8.0", "1.9.0"}
 """Releases whose default style is drawn differently now, so that their stopped runs begin again."""
 
 
@@ -46,6 +46,8 @@ def test_a_stopped_run_continues(release, caplog):
     begins_again = release in REDRAWN
     assert ("rendering again" in caplog.text) == begins_again
     assert counts == list(range(1 if begins_again else STOPPED_AT + 1, FRAMES + 1))
+    if begins_again:
+        scenivid.stylize("in.mp4", "whole.mp4", RUN, resume=False, overwrite=True)
     assert psnr("stopped.mp4", "whole.mp4") > 35  # both are lossy
 
 

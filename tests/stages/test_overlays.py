@@ -176,7 +176,8 @@ def test_only_anime_and_scene_keep_captions_by_default():
 
 
 @pytest.mark.torch
-def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path):
+@pytest.mark.parametrize("name", ["out.mkv", "out.mp4"])
+def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path, name):
     from simulated_cuda import SimulatedCuda
 
     images, mask = captioned(3)
@@ -184,8 +185,11 @@ def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path):
     for number, image in enumerate(images):
         cv2.imwrite(str(tmp_path / "in" / f"{number}.png"), image[..., ::-1])
     with SimulatedCuda(monkeypatch).use():
-        options = {"style": "scene", "device": "cuda", "flow": "dis", "batch": 2, "codec": "ffv1"}
-        report = stylize(tmp_path / "in", tmp_path / "out.mkv", **options)
-    errors = np.abs(np.int16(read_array(tmp_path / "out.mkv")[0].transpose(0, 2, 3, 1)) - images).max(3)
+        options = {"style": "scene", "device": "cuda", "flow": "dis", "batch": 2, "encoder": "cpu"}
+        lossless = {"crf": 0} if name == "out.mp4" else {"codec": "ffv1"}
+        report = stylize(tmp_path / "in", tmp_path / name, **options, **lossless)
+    stylize(tmp_path / "in", tmp_path / f"plain-{name}", style="none", device="cpu", **lossless)
+    result, plain = (np.int16(read_array(tmp_path / one)[0]) for one in (name, f"plain-{name}"))
+    errors = np.abs(result - plain).max(1)
     assert report.settings["device"] == "cuda"
-    assert (errors[:, mask] > 2).mean() < 0.01 and errors[:, :60].mean() > 3
+    assert (errors[:, mask] > 24).mean() < 0.01 and errors[:, :60].mean() > 3

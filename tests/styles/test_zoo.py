@@ -228,5 +228,5 @@ def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
 
 
 def test_a_style_with_effects_names_their_models():
-    assert "sky segmenter, the people parser, the face models" in card_of("anime").notes
+    assert "sky segmenter, the people parser, the overlay matte, the face models" in card_of("anime").notes
     assert "also runs" not in card_of("manga").notes

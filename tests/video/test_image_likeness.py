@@ -319,4 +319,4 @@ def test_the_order_outdates_only_the_image_sequences_of_a_batch(tmp_path):
         del values["done"]["settings"]["order"]
         record.write_text(json.dumps(values))
     assert run("auto") == {"frames": "skipped", "video.mkv": "skipped"}
-    assert run("name") == {"frames": "failed", "video.mkv": "skipped"}
+    assert run("wrapped") == {"frames": "failed", "video.mkv": "skipped"}

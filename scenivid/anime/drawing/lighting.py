@@ -56,7 +56,7 @@ _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
 _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.25, background=1.1, cel=0.7, skin=0.0, hair=0.0)
+_SATURATION = ByLayer(plain=0.15, background=1.1, cel=0.7, skin=0.0, hair=0.0)
 """Relative gain of saturation. Vivid colours gain less."""
 _GREY_SATURATION = 0.4
 """The share of that gain which greys and pale cels get, or a faint cast would tint them."""

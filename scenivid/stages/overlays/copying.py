@@ -9,14 +9,16 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import masked_means
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
+from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.formats import convert_format
+from scenivid.stages.formats import convert_layout
 
 _REDUCTION = 4
 _BACKGROUND_SIGMA = 1.5
@@ -29,13 +31,22 @@ _BACKGROUND = (30 / 255, 12 / 255)
 
 def copy_overlays(source: Clip | StoredClip, result: Clip | StoredClip, opacity: Grey) -> Clip | StoredClip:
     """Return the result of one frame with its overlays as filmed. `opacity` has any size, and isn't all 0."""
-    if isinstance(result, StoredClip):  # mixing needs one colour matrix
-        source = convert_format(source, None, result.layout)
     canvas = Canvas.of(result)
     band = RowBand.around(opacity, canvas.size[0])
-    filmed, drawn = band.crop_canvas(Canvas.of(source)), band.crop_canvas(canvas)
+    filmed, drawn = band.crop_canvas(_read_like(source, result)), band.crop_canvas(canvas)
     drawn.mix(filmed, _remove_rim(band.crop(opacity) / np.float32(255), filmed, drawn))
     return canvas.as_clip(result)
+
+
+def _read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
+    """The source in the format of the result. A GPU takes RGB, and may return YUV."""
+    if isinstance(result, Clip):
+        return Canvas.of(source)
+    if isinstance(source, StoredClip):
+        return Canvas.of(convert_layout(source, result.layout))
+    _, height, width = result.luma.shape
+    matrix = colour.MATRICES[result.layout.matrix]
+    return Canvas(*colour.to_planes(read_rgb(source, (height, width)), matrix), matrix)
 
 
 def _remove_rim(share: Plane, filmed: Canvas, drawn: Canvas) -> Plane:

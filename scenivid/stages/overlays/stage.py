@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
 from scenivid.stages.formats import concatenate_clips
@@ -82,7 +83,11 @@ class KeepCaptions(Stage):
             if overlays and overlays.opacity.any():
                 source = part.source.part(index, index + 1)
                 frames[index] = copy_overlays(source, frames[index], overlays.opacity)
-        return replace(part, result=concatenate_clips(frames))
+        if isinstance(part.result, Clip):
+            return replace(part, result=concatenate_clips(frames))
+        luma = np.concatenate([one.luma for one in frames])
+        chroma = np.concatenate([one.chroma for one in frames])
+        return replace(part, result=replace(part.result, luma=luma, chroma=chroma))
 
 
 def _is_carried(frame: Frame) -> bool:

@@ -52,7 +52,7 @@ _SAME_LUMA = (40, 20)
 _SAME_EDGES = (0.55, 0.35)
 """The difference in luma, and the relative one of the edges nearby, over which a pixel is unchanged."""
 _EDGE_WINDOW = (9, 9)
-_FAINTEST_EDGE = 12
+_FAINTEST_EDGE = 3
 """Sobel response below which an area is plain."""
 _FAMILIAR = 0.4
 """Share of a group that must be unchanged for it to have a history."""
