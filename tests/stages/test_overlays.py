@@ -192,4 +192,4 @@ def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path, name):
     result, plain = (np.int16(read_array(tmp_path / one)[0]) for one in (name, f"plain-{name}"))
     errors = np.abs(result - plain).max(1)
     assert report.settings["device"] == "cuda"
-    assert (errors[:, mask] > 24).mean() < 0.01 and errors[:, :60].mean() > 3
+    assert (errors[:, mask] > 2).mean() < 0.01 and errors[:, :60].mean() > 3

@@ -9,16 +9,15 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import masked_means
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.formats import convert_layout
+from scenivid.video.yuv import rgb_to_stored
 
 _REDUCTION = 4
 _BACKGROUND_SIGMA = 1.5
@@ -42,11 +41,8 @@ def _read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
     """The source in the format of the result. A GPU takes RGB, and may return YUV."""
     if isinstance(result, Clip):
         return Canvas.of(source)
-    if isinstance(source, StoredClip):
-        return Canvas.of(convert_layout(source, result.layout))
-    _, height, width = result.luma.shape
-    matrix = colour.MATRICES[result.layout.matrix]
-    return Canvas(*colour.to_planes(read_rgb(source, (height, width)), matrix), matrix)
+    stored = source if isinstance(source, StoredClip) else rgb_to_stored(source)
+    return Canvas.of(convert_layout(stored, result.layout))
 
 
 def _remove_rim(share: Plane, filmed: Canvas, drawn: Canvas) -> Plane:
