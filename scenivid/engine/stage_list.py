@@ -85,7 +85,7 @@ def list_stages(
     if plan.keeps_captions:
         stages.append(KeepCaptions(backend, workers))
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too
-        stages.append(FillGaps("hold", hold_drawing, workers))
+        stages.append(FillGaps("hold", hold_drawing, workers, provides="holds"))
     check_order(stages)
     return stages
 

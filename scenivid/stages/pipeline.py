@@ -32,7 +32,7 @@ _Function = Callable[[Any], Any]
 Product = (
     Literal["analysis", "step motion", "matte", "overlays", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
-    | Literal["result", "corrected", "composited", "gaps", "captions"]
+    | Literal["result", "corrected", "composited", "gaps", "captions", "holds"]
 )
 """What a stage adds to a part."""
 

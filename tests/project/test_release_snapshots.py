@@ -42,12 +42,14 @@ def test_no_option_name_parameter_or_route_has_gone(release, tmp_path):
 def test_a_stopped_run_continues(release, caplog):
     counts = []
     with short_segments:
-        scenivid.stylize("in.mp4", "stopped.mp4", RUN, lambda done, expected: counts.append(done))
+        report = scenivid.stylize("in.mp4", "stopped.mp4", RUN, lambda done, expected: counts.append(done))
     begins_again = release in REDRAWN
     assert ("rendering again" in caplog.text) == begins_again
     assert counts == list(range(1 if begins_again else STOPPED_AT + 1, FRAMES + 1))
     if begins_again:
-        scenivid.stylize("in.mp4", "whole.mp4", RUN, resume=False, overwrite=True)
+        scenivid.stylize(
+            "in.mp4", "whole.mp4", RUN, style=report.settings["style"], resume=False, overwrite=True
+        )
     assert psnr("stopped.mp4", "whole.mp4") > 35  # both are lossy
 
 

@@ -37,7 +37,9 @@ _MAX_UNMATCHED_SKIN = 0.42
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
 _WORD_WINDOW = (12, 5)
-"""The width and height of a short word. A frame is searched for new captions if as much has no match."""
+_WORD_CONTRAST = 0.18
+"""A frame is searched for new captions only if the area of a short word differs by this much from its
+match. A fainter one shows with the next drawing."""
 _OVERLAY = 0.97
 _SWITCHED = 24
 """The probability from which a pixel belongs to an overlay, and the levels from which it has changed."""
@@ -78,7 +80,9 @@ class DrawingSelector(FrameSelector):
         if is_fast and self._rates.is_careful:
             return None
         is_calm = not is_fast and self._is_calm(pair)
-        may_skip = is_calm or (gap_s * self._rates.busy_hz <= 1 and not self._loses_content(pair))
+        may_skip = is_calm or (
+            gap_s * self._rates.busy_hz <= 1 and not self._loses_content(pair, choice.frame)
+        )
         return replace(choice, is_calm=is_calm) if may_skip else None
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
@@ -95,7 +99,7 @@ class DrawingSelector(FrameSelector):
             return float(changes.max()) < _CHANGED
         return float(box_blur(changes, _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
 
-    def _loses_content(self, pair: FramePair) -> bool:
+    def _loses_content(self, pair: FramePair, frame: MotionFrame) -> bool:
         """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
         now, key = pair.content, pair.key_content
         if now is None or key is None:
@@ -109,7 +113,9 @@ class DrawingSelector(FrameSelector):
             lost_skin = unmatched * cv.dilate(skin, square_kernel(_SKIN_MARGIN))
             if _fills_window(lost_skin, _WINDOW, _MAX_UNMATCHED_SKIN):
                 return True
-        return _fills_window(unmatched, _WORD_WINDOW) and _has_changed(now.overlays, now, key, match.flow)
+        is_different = np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST
+        may_have_word = _fills_window(unmatched * is_different, _WORD_WINDOW)
+        return may_have_word and _has_changed(now.overlays, now, key, match.flow)
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""

@@ -15,7 +15,7 @@ from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
-from scenivid.stages.pipeline import BufferingStage, Step
+from scenivid.stages.pipeline import BufferingStage, Product, Step
 
 _log = logging.getLogger(__name__)
 _KeyFrame = tuple[MotionFrame, Planes] | None
@@ -72,12 +72,12 @@ class _GapStage(BufferingStage):
 class FillGaps(_GapStage):
     """Render skipped frames from finished drawings. It saves no state, as a segment begins with a drawing."""
 
-    provides = "gaps"
     needs = ("result",)
     uses = ("overlays", "corrected", "composited")
 
-    def __init__(self, name: str, render: GapRenderer, workers: int = 1) -> None:
+    def __init__(self, name: str, render: GapRenderer, workers: int = 1, provides: Product = "gaps") -> None:
         super().__init__(name, workers)
+        self.provides = provides
         self._render = render
 
     def _fill(self, frames: list[Frame], previous: Frame, following: Frame | None) -> list[Frame]:

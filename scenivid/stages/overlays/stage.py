@@ -72,7 +72,7 @@ class KeepCaptions(Stage):
     name = "captions"
     provides = "captions"
     needs = ("result", "overlays")
-    uses = ("corrected", "composited")
+    uses = ("corrected", "composited", "gaps")
 
     def __call__(self, part: Part) -> Part:
         if part.result is None or not any(part.overlays):
