@@ -99,8 +99,17 @@ def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
 def test_only_a_card_keeps_its_background(colour, shading, has_logo, is_kept):
     rgb = np.float32(np.reshape(colour, (3, 1, 1)) + np.linspace(0, shading, SIZE[1]) + np.zeros(SIZE))
     track = track_overlays(None, scenery(), np.float32(letters() & has_logo), None, None)
-    overlays = add_card(track, None, rgb).overlays
+    overlays, _ = add_card(track.overlays, None, rgb)
     assert (overlays is not None and overlays.opacity[5, 5] == 255) == is_kept
+
+
+def test_a_card_fades_in_unless_it_follows_a_cut():
+    rgb = np.float32(np.reshape((0.2, 0.5, 0.25), (3, 1, 1)) + np.zeros(SIZE))
+    logo = track_overlays(None, scenery(), np.float32(letters()), None, None).overlays
+    cards = [0.0]
+    for overlays in [logo] + [None] * 19:
+        cards.append(add_card(overlays, cards[-1], rgb)[1])
+    assert cards[-1] == 1 and 0 <= np.diff(cards).min() <= np.diff(cards).max() < 0.1
 
 
 def test_a_title_on_a_painted_sky_has_no_rim_of_the_filmed_one():

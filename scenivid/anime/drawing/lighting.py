@@ -58,9 +58,9 @@ _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=1.1, cel=0.7, skin=0.0, hair=0.0)
 """Relative gain of saturation. Vivid colours gain less."""
-_GREY_SATURATION = 0.4
+_GREY_SATURATION = ByLayer(plain=1.0, background=0.4, cel=0.4)
 """The share of that gain which greys and pale cels get, or a faint cast would tint them."""
-_WARM_SATURATION = ByLayer(plain=0.2, background=0.4, cel=0.3)
+_WARM_SATURATION = ByLayer(plain=0.3, background=0.4, cel=0.3)
 """The share of that gain which warm colours get, since they may be skin that no matte has found."""
 _WHITER = 1.25
 """Relative loss of saturation of cool whites, such as snow and fog, which the colour grade tints cyan."""
@@ -199,7 +199,7 @@ def _design(
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION.at(layers), warmth)
     is_neutral = maximum(greyness, layers.cel * ramp(luma, *_PALE))
-    clearer = clearer * lerp(1, _GREY_SATURATION, is_neutral) * falloff(saturation / _VIVID)
+    clearer = clearer * lerp(1, _GREY_SATURATION.at(layers), is_neutral) * falloff(saturation / _VIVID)
     clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (
         1 - layers.cel
     )

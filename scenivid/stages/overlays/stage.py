@@ -47,7 +47,7 @@ class FindOverlays(Stage):
         if isinstance(part, Frame) and _is_carried(part):
             assert self._state is not None and part.choice and part.choice.match
             overlays = carry_overlays(self._state, contents[0].luma, part.choice.match.flow)
-            return replace(part, overlays=(overlays,))
+            return replace(part, overlays=(self._add_card(self._state, overlays, self._state, contents[0]),))
         motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
         found = tuple(self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions))
         return with_state(replace(part, overlays=found), self)
@@ -55,12 +55,19 @@ class FindOverlays(Stage):
     def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> Overlays | None:
         before = None if part.cuts[index] else self._state
         if before is not None and np.array_equal(before.luma, content.luma):
-            return before.overlays
+            return self._add_card(before, before.overlays, before, content)
         flow = None if motion is None else np.moveaxis(motion.flow, 2, 0)
         faces = part.mattes[index].faces if part.mattes else None
         track = track_overlays(before, content.luma, content.overlays, flow, faces)
-        self._state = add_card(track, before, content.rgb)
-        return self._state.overlays
+        return self._add_card(track, track.overlays, before, content)
+
+    def _add_card(
+        self, track: OverlayTrack, overlays: Overlays | None, before: OverlayTrack | None, content: Content
+    ) -> Overlays | None:
+        """Complete a frame's overlays, and keep `track` as the state."""
+        overlays, card = add_card(overlays, None if before is None else before.card, content.rgb)
+        self._state = replace(track, card=card)
+        return overlays
 
 
 @dataclass(eq=False)

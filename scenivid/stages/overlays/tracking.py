@@ -39,7 +39,7 @@ _CERTAIN = 0.9
 """The same from which a group is accepted although it lies on a face."""
 _DECAY = 0.9
 """Share of a stroke's probability that is left in the next frame if the network misses it."""
-FADE_STEP = 0.34
+_FADE_STEP = 0.34
 """Change of a familiar group's opacity in one frame."""
 _OPAQUE = (0.1, 0.3)
 _OPAQUE_ON_FACE = (0.5, 0.8)
@@ -212,7 +212,7 @@ def _decide(seen: Plane, held: Plane, on_face: Plane, earlier: float | None, mov
         is_accepted = _is_distinct(seen, evidence) and (not is_feature or _measure_strokes(seen) >= _CERTAIN)
     if earlier is None:
         return float(is_accepted)
-    return min(earlier + FADE_STEP, 1.0) if is_accepted else max(earlier - FADE_STEP, 0.0)
+    return min(earlier + _FADE_STEP, 1.0) if is_accepted else max(earlier - _FADE_STEP, 0.0)
 
 
 def _is_distinct(seen: Plane, evidence: Sequence[tuple[float, int]] = _EVIDENCE) -> bool:
