@@ -100,6 +100,11 @@ class Frame:
         return self.letterboxed[0].bars if self.letterboxed else Bars()
 
     @property
+    def own_overlays(self) -> Overlays | None:
+        """The one item of `overlays`; None if the frame shows none, or the run doesn't look for them."""
+        return self.overlays[0] if self.overlays else None
+
+    @property
     def skipped(self) -> bool:
         """Whether the model skips this frame, which is interpolated or held instead."""
         return self.choice is not None and not self.choice.key

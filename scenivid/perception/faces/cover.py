@@ -76,7 +76,7 @@ class Cover:
         # A large cover shifts `Head.skin`, but not the median.
         usual = np.median(head.relative[window][is_face][::_SAMPLE_STEP], 0)
         relative = head.relative[window] - usual
-        tint = measure_tint(relative, usual - head.to_relative(np.ones(3)))
+        tint = measure_tint(relative, usual - head.white)
         core = cv.erode(inside.view(np.uint8), square_kernel(_RIM * grid.unit)) > 0
         lips = head.lip_zone[window] > 0.5
         is_bald = head.plane(HAIR, FACIAL_HAIR, HAT, GLASSES)[window] < _LIKELY

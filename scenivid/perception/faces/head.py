@@ -185,6 +185,11 @@ class Head:
         """One colour in the units of `relative`."""
         return np.asarray(OPPONENTS @ np.log((rgb + _FLOOR) / (self.skin + _FLOOR)), np.float32)
 
+    @property
+    def white(self) -> Array:
+        """In the units of `relative`."""
+        return self.to_relative(np.ones(3))
+
     def colours(self, points: Array) -> Array:
         """The source at points in head coordinates, divided by the skin's colour."""
         return self.divide_by_skin(self.at(self.source, points))

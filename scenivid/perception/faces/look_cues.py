@@ -47,7 +47,7 @@ def compare_cues(first: Array, second: Array) -> Array:
 
 def read_cues(head: Head, traits: Sequence[str]) -> dict[str, Array]:
     """The cues of those of some `TRAITS` that a head with landmarks shows clearly."""
-    hue = -head.to_relative(np.ones(3))[1:]
+    hue = -head.white[1:]
     is_plain_light = (hue == hue.clip(*_PLAIN_LIGHT)).all() and head.skin @ LUMA > _DIMMEST
     if not (is_plain_light and is_clear_view(head)):
         return {}
@@ -98,7 +98,7 @@ def _relate(head: Head, colour: Array) -> Array:
     """A colour against the skin and as filmed, [2, 3]. A lamp on both leaves the first, and one on the face
     alone leaves the second.
     """
-    return np.array([colour, colour - head.to_relative(np.ones(3))])
+    return np.array([colour, colour - head.white])
 
 
 def _stack(rows: Sequence[Sequence[float] | Array]) -> Array:

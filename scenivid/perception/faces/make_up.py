@@ -47,7 +47,7 @@ def find_make_up(head: Head) -> Array:
     window = find_window(skin > _SKIN[0], _SURROUND_PX)
     brightness = head.brightness[window]
     lit = ramp(brightness, *_SUNLIT) * ramp(brightness, *_SHADED)
-    tint = measure_tint(head.relative[window], -head.to_relative(np.ones(3)))
+    tint = measure_tint(head.relative[window], -head.white)
     tinted = gaussian_blur(ramp(tint, *_BOLD) * ramp(skin[window], *_SKIN) * lit, FINE)
     paint = np.zeros(skin.shape, np.float32)
     for inside in _list_patches(tinted):
@@ -60,7 +60,7 @@ def find_make_up(head: Head) -> Array:
 def measure_eye_shadow(head: Head) -> tuple[float, Array]:
     """How clearly both upper lids are coloured, 0..1, and their RGB divided by the skin's."""
     points = head.face.mesh[_UPPER_LIDS]
-    tint = measure_tint(head.at(head.relative, points), -head.to_relative(np.ones(3))).mean(1).min()
+    tint = measure_tint(head.at(head.relative, points), -head.white).mean(1).min()
     return ramp(tint, *_EYE_SHADOW) * float(head.probability(FACE, points).min()), head.colours(points).mean(
         (0, 1)
     )

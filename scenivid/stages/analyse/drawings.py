@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import box_blur, square_kernel
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
@@ -97,7 +97,7 @@ class DrawingSelector(FrameSelector):
         pair.changes = changes = self._find_changes(pair)
         if self._rates.is_careful:
             return float(changes.max()) < _CHANGED
-        return float(box_blur(changes, _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
+        return key_frames.measure_worst_window(changes, _WINDOW) < _MAX_CHANGED_IN_WINDOW
 
     def _loses_content(self, pair: FramePair, frame: MotionFrame) -> bool:
         """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
@@ -127,7 +127,7 @@ class DrawingSelector(FrameSelector):
 
 
 def _fills_window(unmatched: Plane, window: tuple[int, int], share: float = _MAX_UNMATCHED_IN_WINDOW) -> bool:
-    return float(box_blur(unmatched, window).max()) >= share
+    return key_frames.measure_worst_window(unmatched, window) >= share
 
 
 def _has_changed(overlays: Plane, now: Content, key: Content, flow: Plane) -> bool:
@@ -139,4 +139,4 @@ def _has_changed(overlays: Plane, now: Content, key: Content, flow: Plane) -> bo
     warped = FlowSampler(flow, strokes.shape).linear(key.luma.astype(np.float32))
     changed &= np.abs(now.luma - warped) > _SWITCHED
     excess = changed - np.float32(_MOST_MISALIGNED) * strokes
-    return float(box_blur(excess, _LETTER_WINDOW).max()) > _LEAST_SWITCHED
+    return key_frames.measure_worst_window(excess, _LETTER_WINDOW) > _LEAST_SWITCHED

@@ -194,7 +194,12 @@ def find_unmatched(match: FlowMatch) -> Plane:
     return np.asarray((match.likeness < _MIN_LIKENESS) & inside, np.float32)
 
 
+def measure_worst_window(plane: Plane, window: tuple[int, int]) -> float:
+    """The greatest mean of a plane within any window of this size."""
+    return float(box_blur(plane, window).max())
+
+
 def _can_interpolate(match: FlowMatch) -> bool:
     if unmatched_fraction(match) >= _MAX_UNMATCHED:
         return False
-    return float(box_blur(find_unmatched(match), _WINDOW).max()) < _MAX_UNMATCHED_IN_WINDOW
+    return measure_worst_window(find_unmatched(match), _WINDOW) < _MAX_UNMATCHED_IN_WINDOW

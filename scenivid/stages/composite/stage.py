@@ -207,7 +207,7 @@ class Composite(PooledStage):
             cut = frame.cut or not self._started
             self._started = True
         result = self._open(styled)
-        (overlays,) = frame.overlays or (None,)
+        overlays = frame.own_overlays
         scene = Scene(
             self._open(source) if self._reads_source else result,
             result,

@@ -43,7 +43,7 @@ def _find_fixed(frame: Frame, view: Homography) -> Mask | None:
     """Where a drawing isn't warped: on overlays, and where the camera's motion would put their copies."""
     assert frame.choice
     edges = frame.choice.fixed_edges
-    (overlays,) = frame.overlays or (None,)
+    overlays = frame.own_overlays
     if overlays is None or not overlays.fixed.any():
         return edges
     height, width = overlays.fixed.shape

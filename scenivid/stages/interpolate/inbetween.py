@@ -124,7 +124,7 @@ def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) 
 
 def _find_fixed(frame: Frame, back: Plane) -> Plane | None:
     """Where the earlier drawing isn't warped: on overlays, and where the flow would put their copies."""
-    (overlays,) = frame.overlays or (None,)
+    overlays = frame.own_overlays
     if overlays is None or not overlays.fixed.any():
         return None
     fixed = cv.dilate(overlays.fixed, square_kernel(_OVERLAY_MARGIN)) / np.float32(255)
