@@ -97,6 +97,8 @@ def load_states(path: Path) -> Any:
 
 def _pack(value: Any, tensors: dict[str, Any]) -> Any:
     """Convert a value to JSON, moving its tensors and arrays into `tensors` and referring to them by name."""
+    if isinstance(value, np.generic):  # np.float64 is also a float, but arithmetic promotes it differently
+        return {"number": _add_tensor(np.array([value]), tensors)}
     if value is None or isinstance(value, bool | int | float | str):
         return value
     if _is_tensor(value):
@@ -104,8 +106,6 @@ def _pack(value: Any, tensors: dict[str, Any]) -> Any:
         return {"tensor": _add_tensor(copy, tensors), "device": str(value.device)}
     if isinstance(value, np.ndarray):
         return {"array": _add_tensor(value.copy(order="C"), tensors)}
-    if isinstance(value, np.generic):
-        return {"number": _add_tensor(np.array([value]), tensors)}
     if isinstance(value, tuple):
         return {"tuple": [_pack(item, tensors) for item in value]}
     if isinstance(value, list):

@@ -69,3 +69,9 @@ def test_a_sky_opens_with_the_field_names_of_earlier_releases(tmp_path: Path) ->
     save_file(masks, tmp_path / "s", {"structure": structure})
     presence = load_states(tmp_path / "s")
     assert (presence.shown == 0).all() and (presence.estimate == 1).all() and presence.age == 3
+
+
+@pytest.mark.parametrize("kind", [float, np.float32, np.float64, int, np.int64, bool, np.bool_])
+def test_a_number_keeps_its_type_which_decides_the_precision_of_its_products(tmp_path, kind):
+    save_states([kind(1)], tmp_path / "states")
+    assert type(load_states(tmp_path / "states")[0]) is kind
