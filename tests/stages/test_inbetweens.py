@@ -101,6 +101,28 @@ def test_busy_footage_is_drawn_where_its_caption_appears_changes_or_vanishes():
     assert run(images, rate_hz=30)[0] == "DD.DDD."
 
 
+def test_drawings_reuse_the_overlays_of_a_caption_that_stays_and_find_a_new_one_at_once():
+    images = with_ball(pan([0] * 7), HAND)
+    for image, text in zip(images, ["We leave"] * 5 + ["at dawn"] * 2, strict=True):
+        image[:100] = cv2.blur(image[:100], (5, 5))
+        cv2.putText(image, text, (60, 125), 0, 0.9, (255,) * 3, 2)
+    network = Mock(wraps=overlay_network())
+    reader = ContentReader(SIZE, network, find_skin)
+    backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker())
+    schedule = Schedule("inbetweens", rates=replace(STANDARD, busy_hz=30))
+    analyse, find_overlays = (
+        Analyse(backend, schedule, Dis(), Effort.SHARP, reader=reader),
+        FindOverlays(reader),
+    )
+    calls = []
+    for number, image in enumerate(images):
+        source = Clip(image.transpose(2, 0, 1)[None].copy(), (Fraction(number, 24),))
+        frame = find_overlays(analyse(Frame(source, number)))
+        calls.append(network.call_count)
+        assert not frame.skipped and frame.own_overlays.opacity[image.min(2) == 255].mean() > 250
+    assert calls == [1, 1, 1, 1, 2, 3, 3]
+
+
 def test_inbetweens_follow_a_shaking_camera_up_to_the_edges():
     images = pan([0, 4, 2, 6])
     pattern, results = run(images)

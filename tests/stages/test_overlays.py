@@ -82,7 +82,7 @@ def test_a_face_is_uncovered_by_a_certain_caption_but_not_by_its_teeth():
 def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
     before, now = letters(left=60), letters(left=60 - 3 * moves)
     track = track_overlays(None, np.where(before, np.uint8(250), scenery()), np.float32(before), None, None)
-    overlays = carry_overlays(track, np.where(now, np.uint8(250), scenery(1)), PAN)
+    overlays = carry_overlays(track, np.where(now, np.uint8(250), scenery(1)), PAN).overlays
     assert overlays.opacity[now].min() == 255 and overlays.fixed.any() != moves
 
 
@@ -97,14 +97,14 @@ def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
     ids=["card", "wall", "no overlay", "clipped sky"],
 )
 def test_only_a_card_keeps_its_background(colour, shading, has_logo, is_kept):
-    rgb = np.float32(np.reshape(colour, (3, 1, 1)) + np.linspace(0, shading, SIZE[1]) + np.zeros(SIZE))
+    rgb = np.uint8(255 * (np.reshape(colour, (3, 1, 1)) + np.linspace(0, shading, SIZE[1]) + np.zeros(SIZE)))
     track = track_overlays(None, scenery(), np.float32(letters() & has_logo), None, None)
     overlays, _ = add_card(track.overlays, None, rgb)
     assert (overlays is not None and overlays.opacity[5, 5] == 255) == is_kept
 
 
 def test_a_card_fades_in_unless_it_follows_a_cut():
-    rgb = np.float32(np.reshape((0.2, 0.5, 0.25), (3, 1, 1)) + np.zeros(SIZE))
+    rgb = np.uint8(np.reshape((50, 128, 64), (3, 1, 1)) + np.zeros(SIZE))
     logo = track_overlays(None, scenery(), np.float32(letters()), None, None).overlays
     cards = [0.0]
     for overlays in [logo] + [None] * 19:

@@ -9,7 +9,7 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.imaging.colour import LUMA_709
-from scenivid.imaging.filters import to_uint8, weighted_sum
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.perception.matte import parser_input_size
@@ -40,18 +40,18 @@ class Content:
     reader: ContentReader
 
     @cached_property
-    def rgb(self) -> Plane:
-        """At the size of `overlays`, [3, h, w]."""
-        return read_rgb(self.source, network_size(*self.reader.size))
+    def rgb(self) -> Grey:
+        """At the size of `overlays`, [3, h, w]. It has 8 bits, because several frames wait in the queues."""
+        return np.stack([to_uint8(plane) for plane in read_rgb(self.source, network_size(*self.reader.size))])
 
     @cached_property
     def luma(self) -> Grey:
-        return to_uint8(weighted_sum(list(self.rgb), np.array(LUMA_709, np.float32)))
+        return np.asarray(cv.transform(cv.merge(list(self.rgb)), np.array([LUMA_709])))
 
     @cached_property
     def overlays(self) -> Plane:
         """The probability of a caption or a logo, [h, w]."""
-        return self.reader.overlay_network(self.rgb)
+        return self.reader.overlay_network(self.rgb / np.float32(255))
 
     @cached_property
     def classes(self) -> Plane:

@@ -11,12 +11,13 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
-from scenivid.motion.planes import MotionFrame
+from scenivid.motion.planes import FlowMatch, MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside, warp_planes
 from scenivid.perception.people_parser import FACE, SKIN
 from scenivid.stages.analyse import key_frames
 from scenivid.stages.analyse.content import Content
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, FramePair, FrameSelector
+from scenivid.stages.analyse.overlay_watch import OverlayWatch
 
 _MAX_UNMATCHED = 0.15
 """Fraction of unmatched pixels from which a frame is drawn at any rate, as in a flash."""
@@ -36,18 +37,6 @@ _MAX_UNMATCHED_SKIN = 0.42
 """Share of `_WINDOW` that may be skin without a match. Above a half, hands visibly lag or tear."""
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
-_WORD_WINDOW = (12, 5)
-_WORD_CONTRAST = 0.18
-"""A frame is searched for new captions only if the area of a short word differs by this much from its
-match. A fainter one shows with the next drawing."""
-_OVERLAY = 0.97
-_SWITCHED = 24
-"""The probability from which a pixel belongs to an overlay, and the levels from which it has changed."""
-_MOST_MISALIGNED = 0.3
-"""Share of such pixels that an error of the flow changes on a sign."""
-_LETTER_WINDOW = (31, 21)
-_LEAST_SWITCHED = 0.04
-"""About two letters, in pixels of the overlays' matte, and the share of that which must change besides."""
 
 
 @dataclass(frozen=True)
@@ -68,6 +57,7 @@ class DrawingSelector(FrameSelector):
     def __init__(self, height: int, width: int, rates: DrawingRates, effort: Effort) -> None:
         super().__init__(height, width, effort=effort)
         self._rates = rates
+        self._overlays = OverlayWatch()
 
     def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
         # The time between two drawings, if the next frame is one.
@@ -77,17 +67,19 @@ class DrawingSelector(FrameSelector):
         if pair.key_source is None or key_frames.unmatched_fraction(pair.match()) >= _MAX_UNMATCHED:
             return None
         is_fast = 1 - ends_inside(pair.match().flow).mean() > _MAX_ENTERED
-        if is_fast and self._rates.is_careful:
-            return None
-        is_calm = not is_fast and self._is_calm(pair)
-        may_skip = is_calm or (
-            gap_s * self._rates.busy_hz <= 1 and not self._loses_content(pair, choice.frame)
-        )
-        return replace(choice, is_calm=is_calm) if may_skip else None
+        if not is_fast and self._is_calm(pair):
+            return replace(choice, is_calm=True)
+        is_allowed = gap_s * self._rates.busy_hz <= 1 and not (is_fast and self._rates.is_careful)
+        if is_allowed and not self._loses_content(pair, choice.frame):
+            return choice
+        pair.reuses_overlays = pair.content is not None and self._overlays.reuse(pair, choice.frame)
+        return None
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
         changes = self._find_changes(pair) if pair.distance > 1 and pair.changes is None else pair.changes
-        return replace(super()._complete(pair, choice, key), changes=changes)
+        return replace(
+            super()._complete(pair, choice, key), changes=changes, reuses_overlays=pair.reuses_overlays
+        )
 
     def _is_calm(self, pair: FramePair) -> bool:
         if pair.is_transition:  # a handover needs several drawings
@@ -101,21 +93,11 @@ class DrawingSelector(FrameSelector):
 
     def _loses_content(self, pair: FramePair, frame: MotionFrame) -> bool:
         """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
-        now, key = pair.content, pair.key_content
-        if now is None or key is None:
+        if pair.content is None or pair.key_content is None:
             return False
-        match = pair.match()
-        if _has_changed(key.overlays, now, key, match.flow):
+        if self._rates.is_careful and _loses_skin(pair.match(), pair.content, pair.key_content):
             return True
-        unmatched = key_frames.find_unmatched(match)
-        if self._rates.is_careful and _fills_window(unmatched, _WINDOW, _MAX_UNMATCHED_SKIN):
-            skin = resize(now.classes[SKIN] + now.classes[FACE], unmatched.shape)
-            lost_skin = unmatched * cv.dilate(skin, square_kernel(_SKIN_MARGIN))
-            if _fills_window(lost_skin, _WINDOW, _MAX_UNMATCHED_SKIN):
-                return True
-        is_different = np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST
-        may_have_word = _fills_window(unmatched * is_different, _WORD_WINDOW)
-        return may_have_word and _has_changed(now.overlays, now, key, match.flow)
+        return self._overlays.has_changed(pair, frame)
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
@@ -130,13 +112,19 @@ def _fills_window(unmatched: Plane, window: tuple[int, int], share: float = _MAX
     return key_frames.measure_worst_window(unmatched, window) >= share
 
 
-def _has_changed(overlays: Plane, now: Content, key: Content, flow: Plane) -> bool:
-    """Whether letters of either frame's `overlays` have neither stayed in place nor followed the flow."""
-    strokes = overlays > _OVERLAY
-    changed = strokes & (cv.absdiff(now.luma, key.luma) > _SWITCHED)
-    if not changed.any():
+def _loses_skin(match: FlowMatch, now: Content, key: Content) -> bool:
+    """The parser runs on the frame only if the flow fails near the skin of the drawing."""
+    unmatched = key_frames.find_unmatched(match)
+
+    def is_lost(skin: Plane | float) -> bool:
+        return _fills_window(unmatched * skin, _WINDOW, _MAX_UNMATCHED_SKIN)
+
+    def find_skin(content: Content) -> Plane:
+        skin = resize(content.classes[SKIN] + content.classes[FACE], unmatched.shape)
+        return np.asarray(cv.dilate(skin, square_kernel(_SKIN_MARGIN)))
+
+    if not is_lost(1.0):
         return False
-    warped = FlowSampler(flow, strokes.shape).linear(key.luma.astype(np.float32))
-    changed &= np.abs(now.luma - warped) > _SWITCHED
-    excess = changed - np.float32(_MOST_MISALIGNED) * strokes
-    return key_frames.measure_worst_window(excess, _LETTER_WINDOW) > _LEAST_SWITCHED
+    drawn = find_skin(key)
+    moved = FlowSampler(match.flow, drawn.shape).linear(drawn)
+    return is_lost(np.maximum(drawn, moved)) and is_lost(find_skin(now))

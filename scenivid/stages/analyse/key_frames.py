@@ -57,6 +57,8 @@ class FrameChoice:
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
     is_calm: bool = False
     """For an inbetween, whether the flow explains all of its source."""
+    reuses_overlays: bool = False
+    """For a drawing, whether it has the overlays of the previous one, so that their network needn't run."""
 
 
 @dataclass(eq=False)
@@ -76,6 +78,8 @@ class FramePair:
     is_transition: bool = False
     changes: Plane | None = None
     """As in `FrameChoice`, if the decision has needed them."""
+    reuses_overlays: bool = False
+    """As in `FrameChoice`."""
 
 
 class FrameSelector(MotionAnalyser, ABC):

@@ -21,7 +21,7 @@ from scenivid.stages.pipeline import Stage, Step
 
 @dataclass(eq=False)
 class FindOverlays(Stage):
-    """Give each frame its `Overlays`. A frame that is made from finished ones reuses the last result."""
+    """Give each frame its `Overlays`. A skipped frame reuses the last result, and so may a drawing."""
 
     reader: ContentReader
     workers: int = 1
@@ -46,8 +46,9 @@ class FindOverlays(Stage):
         part, contents = detected
         if isinstance(part, Frame) and _is_carried(part):
             assert self._state is not None and part.choice and part.choice.match
-            overlays = carry_overlays(self._state, contents[0].luma, part.choice.match.flow)
-            return replace(part, overlays=(self._add_card(self._state, overlays, self._state, contents[0]),))
+            track = carry_overlays(self._state, contents[0].luma, part.choice.match.flow)
+            kept = self._state if part.skipped else track  # the next frame's flow leads to the last drawing
+            return replace(part, overlays=(self._add_card(kept, track.overlays, self._state, contents[0]),))
         motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
         found = tuple(self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions))
         return with_state(replace(part, overlays=found), self)
@@ -98,4 +99,6 @@ class KeepCaptions(Stage):
 
 
 def _is_carried(frame: Frame) -> bool:
-    return frame.skipped and frame.step_motion is None
+    if frame.choice is None or frame.step_motion is not None:
+        return False
+    return frame.skipped or frame.choice.reuses_overlays

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -165,16 +165,19 @@ def track_overlays(
     return OverlayTrack(luma, held, accepted, Overlays(opacity, fixed) if opacity.any() else None)
 
 
-def carry_overlays(track: OverlayTrack, luma: Grey, flow: Plane) -> Overlays | None:
-    """The overlays of a later frame that the network doesn't see. Each stays in place, or follows `flow`."""
-    if track.overlays is None:
-        return None
-    before = track.overlays.opacity
-    moving, fixed = np.zeros((2, *luma.shape), np.uint8)
-    for window, group in _find_groups(before):
-        origin = _Origin.of(luma, track.luma, flow, window, group * track.probability[window])
-        _add(moving if origin.moves else fixed, window, to_uint8(group * origin.fetch(before), 1))
-    return Overlays(np.maximum(moving, fixed), fixed)
+def carry_overlays(before: OverlayTrack, luma: Grey, flow: Plane) -> OverlayTrack:
+    """Add a frame that the network doesn't see. Each overlay stays in place, or follows `flow`."""
+    if before.overlays is None:
+        return replace(before, luma=luma)
+    probability, accepted, opacity, fixed = np.zeros((4, *luma.shape), np.uint8)
+    for window, group in _find_groups(before.overlays.opacity):
+        origin = _Origin.of(luma, before.luma, flow, window, group * before.probability[window])
+        earlier = before.probability, before.accepted, before.overlays.opacity
+        for plane, source in zip((probability, accepted, opacity), earlier, strict=True):
+            _add(plane, window, to_uint8(group * origin.fetch(source), 1))
+        if not origin.moves:
+            _add(fixed, window, to_uint8(group * opacity[window], 1))
+    return OverlayTrack(luma, probability, accepted, Overlays(opacity, fixed) if opacity.any() else None)
 
 
 def _remember(before: OverlayTrack, luma: Grey, flow: Plane | None) -> Grey:

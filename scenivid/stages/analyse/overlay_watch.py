@@ -1,0 +1,91 @@
+"""Tells whether a frame has the overlays of the last drawing, if possible without the overlay network."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.filters import square_kernel
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.fixed_edges import Mask
+from scenivid.motion.planes import MotionFrame
+from scenivid.motion.sampler import FlowSampler
+from scenivid.stages.analyse.key_frames import FramePair, find_unmatched, measure_worst_window
+
+_LONGEST_REUSE_S = 0.15
+"""Age up to which the network's result serves. A faint caption, or one that fades in, is found so late."""
+_WORD_WINDOW = (12, 5)
+"""A short word, in pixels of the flow."""
+_WORD_CONTRAST = 0.18
+"""Difference from its match from which a pixel may belong to a new word."""
+_SHARP = 60
+"""Range of 8-bit luma around the edge of a letter. A hand that the flow loses is blurred, and has less."""
+_WORD_EDGES = 0.15
+"""Share of `_WORD_WINDOW` that such edges cover."""
+_OVERLAY = 0.97
+"""The probability from which a pixel belongs to an overlay."""
+_SWITCHED = 24
+"""The levels from which such a pixel has changed."""
+_MOST_MISALIGNED = 0.3
+"""Share of such pixels that an error of the flow changes on a sign."""
+_LETTER_WINDOW = (31, 21)
+_LEAST_SWITCHED = 0.04
+"""About two letters, in pixels of the overlays' matte, and the share of that which must change besides."""
+
+
+class OverlayWatch:
+    """Compares consecutive frames with their last drawing. The pairs must have `Content`."""
+
+    def __init__(self) -> None:
+        self._reused_s: Fraction | None = None
+        """The timestamp of the last drawing that reused the network's result."""
+        self._strokes: Mask = np.zeros((0, 0), bool)
+        self._examined_s = Fraction(0)
+        """The overlays of the last drawing that the network has seen, and its timestamp."""
+
+    def has_changed(self, pair: FramePair, frame: MotionFrame) -> bool:
+        """Whether an overlay has gone or come, rather than stayed in place or followed the flow."""
+        assert pair.content
+        if _has_switched(self._recall_strokes(pair), pair):
+            return True
+        return _may_have_word(pair, frame) and _has_switched(pair.content.overlays > _OVERLAY, pair)
+
+    def reuse(self, pair: FramePair, frame: MotionFrame) -> bool:
+        """Let a frame that will be drawn do without the network. Return False if it needs it."""
+        strokes = self._recall_strokes(pair)
+        is_recent = pair.time_s - self._examined_s < _LONGEST_REUSE_S
+        can_reuse = is_recent and not _has_switched(strokes, pair) and not _may_have_word(pair, frame)
+        self._reused_s = pair.time_s if can_reuse else None
+        return can_reuse
+
+    def _recall_strokes(self, pair: FramePair) -> Mask:
+        assert pair.key_content
+        if (key_s := pair.time_s - pair.elapsed_s) != self._reused_s:
+            self._strokes = pair.key_content.overlays > _OVERLAY
+            self._examined_s = key_s
+        return self._strokes
+
+
+def _may_have_word(pair: FramePair, frame: MotionFrame) -> bool:
+    assert pair.content
+    match = pair.match()
+    is_new: Plane = find_unmatched(match) * (np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST)
+    is_sharp = cv.morphologyEx(pair.content.luma, cv2.MORPH_GRADIENT, square_kernel(1)) > _SHARP
+    edges = is_new * resize(is_sharp.astype(np.float32), is_new.shape)
+    return measure_worst_window(edges, _WORD_WINDOW) >= _WORD_EDGES
+
+
+def _has_switched(strokes: Mask, pair: FramePair) -> bool:
+    """Whether these letters, of either frame, have neither stayed in place nor followed the flow."""
+    assert pair.content and pair.key_content
+    now, key = pair.content.luma, pair.key_content.luma
+    changed = strokes & (cv.absdiff(now, key) > _SWITCHED)
+    if not changed.any():
+        return False
+    warped = FlowSampler(pair.match().flow, strokes.shape).linear(key.astype(np.float32))
+    changed &= np.abs(now - warped) > _SWITCHED
+    excess = changed - np.float32(_MOST_MISALIGNED) * strokes
+    return measure_worst_window(excess, _LETTER_WINDOW) > _LEAST_SWITCHED
