@@ -32,6 +32,12 @@ def test_hard_cuts_are_found_exactly() -> None:
     assert _cuts(torch.cat([_shot(seed) for seed in range(4)])) == [0, 8, 16, 24]
 
 
+def test_a_cut_is_found_although_both_shots_show_one_subject() -> None:
+    frames = torch.cat([_shot(0), _shot(1)])
+    frames[..., 30:60, 53:107] = _shot(2)[0, :, 30:60, :54]
+    assert _cuts(frames) == [0, 8]
+
+
 def _faded(first: int, second: int, count: int, to: float) -> Tensor:
     """Two shots, the first fading into a plain colour and the second out of it."""
     share = torch.linspace(1, 0, count).view(-1, 1, 1, 1)

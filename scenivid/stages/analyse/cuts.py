@@ -32,8 +32,8 @@ _MIN_SCORE_RATIO = 2.5
 """Factor by which a cut's score exceeds the median of the recent ones. Motion builds up more slowly."""
 _HIGH_PASS_SIGMA = 3.0
 """Standard deviation, in pixels, of the blur that is subtracted to ignore changes of lighting."""
-_SAME_SCENE = 0.4
-"""Correlation above which two frames show the same scene."""
+SAME_SCENE = 0.5
+"""Correlation above which two frames show the same scene. Two shots of one subject come close to it."""
 _HISTORY = 4
 """Past frames to compare with. After a flash that is shorter, the old scene is recognised."""
 BLANK_CONTRAST = 0.012
@@ -148,7 +148,7 @@ def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
         return False
     if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < _SAME_SCENE for stats in past)
+    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < SAME_SCENE for stats in past)
 
 
 def correlate(image: Plane, template: Plane) -> float:

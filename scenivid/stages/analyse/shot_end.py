@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from typing import Literal
 
-from scenivid.stages.analyse.cuts import BLANK_CONTRAST, BgrThumbnail, CutDetector, detail_similarity
+from scenivid.stages.analyse.cuts import (
+    BLANK_CONTRAST,
+    SAME_SCENE,
+    BgrThumbnail,
+    CutDetector,
+    detail_similarity,
+)
 from scenivid.stages.analyse.transitions import TransitionDetector, View
 
 _FLASH_LEVEL = 235
 """Mean 8-bit luma from which a frame may belong to a flash, and decides nothing."""
-_SAME_SCENE = 0.4
-"""`detail_similarity` from which the scene has returned after a flash."""
 
 
 class ShotEnd:
@@ -30,7 +34,7 @@ class ShotEnd:
         view = View.of(image)
         is_flash = view.grey.mean() > _FLASH_LEVEL > self._scene.grey.mean()
         if not is_flash and view.contrast >= BLANK_CONTRAST:
-            if self._has_cut and detail_similarity(view.details, self._scene.details) < _SAME_SCENE:
+            if self._has_cut and detail_similarity(view.details, self._scene.details) < SAME_SCENE:
                 return "cut"
             self._has_cut = False
             self._scene = view
