@@ -36,7 +36,7 @@ from scenivid.imaging.resampling import halve, resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX, zero_noise
-from scenivid.motion.dis import Dis
+from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside
 from scenivid.pixels import Clip, StoredClip
@@ -58,6 +58,8 @@ _TEAR_REACH = 6
 """Distance around a tear in which the flow is replaced."""
 _OVERLAY_MARGIN = 3
 """How far the lines that a style draws around an overlay reach, in pixels of its matte."""
+_BUSY_SEARCH = Dis(Effort.SPARSE)
+"""Finds D in busy footage. A finer search would take a third longer, and change nothing visible there."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -79,6 +81,8 @@ def draw_inbetweens(
     """Return the results of consecutive skipped frames. `following` is None at the end of a shot."""
     assert previous.result is not None
     earlier = previous.result
+    if not all(frame.choice and frame.choice.is_calm for frame in frames):
+        search = _BUSY_SEARCH
     later = None if following is None else _follow_drawings(search, earlier, following)
     results = []
     for number, frame in enumerate(frames, 1):
