@@ -34,6 +34,8 @@ _HIGH_PASS_SIGMA = 3.0
 """Standard deviation, in pixels, of the blur that is subtracted to ignore changes of lighting."""
 SAME_SCENE = 0.5
 """Correlation above which two frames show the same scene. Two shots of one subject come close to it."""
+_SAME_CHANGING_SCENE = 0.4
+"""The same if the previous frame has changed much too, as in fast motion or in a transition."""
 _HISTORY = 4
 """Past frames to compare with. After a flash that is shorter, the old scene is recognised."""
 BLANK_CONTRAST = 0.012
@@ -148,7 +150,8 @@ def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
         return False
     if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < SAME_SCENE for stats in past)
+    limit = SAME_SCENE if past[-1].score < _MIN_SCORE else _SAME_CHANGING_SCENE
+    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < limit for stats in past)
 
 
 def correlate(image: Plane, template: Plane) -> float:
