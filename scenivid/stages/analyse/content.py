@@ -51,7 +51,7 @@ class Content:
     @cached_property
     def overlays(self) -> Plane:
         """The probability of a caption or a logo, [h, w]."""
-        return self.reader.overlay_network(self.rgb / np.float32(255))
+        return self.reader.overlay_network(np.divide(self.rgb, 255, dtype=np.float32))
 
     @cached_property
     def classes(self) -> Plane:

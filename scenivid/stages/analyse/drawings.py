@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from fractions import Fraction
 
 import numpy as np
 
@@ -11,7 +12,7 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
-from scenivid.motion.planes import FlowMatch, MotionFrame
+from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside, warp_planes
 from scenivid.perception.people_parser import FACE, SKIN
 from scenivid.stages.analyse import key_frames
@@ -37,6 +38,8 @@ _MAX_UNMATCHED_SKIN = 0.42
 """Share of `_WINDOW` that may be skin without a match. Above a half, hands visibly lag or tear."""
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
+_SKINLESS_S = 0.15
+"""How long after a drawing without any such area of skin the parser isn't asked again."""
 
 
 @dataclass(frozen=True)
@@ -58,6 +61,11 @@ class DrawingSelector(FrameSelector):
         super().__init__(height, width, effort=effort)
         self._rates = rates
         self._overlays = OverlayWatch()
+        self._skinless_s: Fraction | None = None
+        """The timestamp of the last drawing that showed no skin."""
+
+    def _forget(self) -> None:
+        self._skinless_s = None
 
     def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
         # The time between two drawings, if the next frame is one.
@@ -95,9 +103,24 @@ class DrawingSelector(FrameSelector):
         """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
         if pair.content is None or pair.key_content is None:
             return False
-        if self._rates.is_careful and _loses_skin(pair.match(), pair.content, pair.key_content):
+        if self._rates.is_careful and self._loses_skin(pair, pair.content, pair.key_content):
             return True
         return self._overlays.has_changed(pair, frame)
+
+    def _loses_skin(self, pair: FramePair, now: Content, key: Content) -> bool:
+        """The parser runs on the frame only if the flow fails near the skin of the drawing."""
+        key_s = pair.time_s - pair.elapsed_s
+        if self._skinless_s is not None and key_s - self._skinless_s < _SKINLESS_S:
+            return False
+        unmatched = key_frames.find_unmatched(pair.match())
+        if not _is_hand_sized(unmatched):
+            return False
+        drawn = _find_skin(key, unmatched.shape)
+        if not _is_hand_sized(drawn):
+            self._skinless_s = key_s
+            return False
+        nearby = np.maximum(drawn, FlowSampler(pair.match().flow, drawn.shape).linear(drawn))
+        return _is_hand_sized(unmatched * nearby) and _is_hand_sized(unmatched * _find_skin(now, drawn.shape))
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
@@ -112,19 +135,10 @@ def _fills_window(unmatched: Plane, window: tuple[int, int], share: float = _MAX
     return key_frames.measure_worst_window(unmatched, window) >= share
 
 
-def _loses_skin(match: FlowMatch, now: Content, key: Content) -> bool:
-    """The parser runs on the frame only if the flow fails near the skin of the drawing."""
-    unmatched = key_frames.find_unmatched(match)
+def _find_skin(content: Content, size: tuple[int, ...]) -> Plane:
+    skin = resize(content.classes[SKIN] + content.classes[FACE], size)
+    return np.asarray(cv.dilate(skin, square_kernel(_SKIN_MARGIN)))
 
-    def is_lost(skin: Plane | float) -> bool:
-        return _fills_window(unmatched * skin, _WINDOW, _MAX_UNMATCHED_SKIN)
 
-    def find_skin(content: Content) -> Plane:
-        skin = resize(content.classes[SKIN] + content.classes[FACE], unmatched.shape)
-        return np.asarray(cv.dilate(skin, square_kernel(_SKIN_MARGIN)))
-
-    if not is_lost(1.0):
-        return False
-    drawn = find_skin(key)
-    moved = FlowSampler(match.flow, drawn.shape).linear(drawn)
-    return is_lost(np.maximum(drawn, moved)) and is_lost(find_skin(now))
+def _is_hand_sized(skin: Plane) -> bool:
+    return _fills_window(skin, _WINDOW, _MAX_UNMATCHED_SKIN)

@@ -131,12 +131,18 @@ class FrameSelector(MotionAnalyser, ABC):
         self._time_s = time_s
         self._content = content
         self._source = None if required else source
+        if cut or required:
+            self._forget()
         return complete
 
     def restore(self, state: State | None) -> None:
         super().restore(state)
         self._source = None
         self._distance = 0
+        self._forget()
+
+    def _forget(self) -> None:
+        """Discard what a subclass remembers, wherever a run may begin."""
 
     @abstractmethod
     def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:

@@ -6,15 +6,16 @@ from fractions import Fraction
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
-from scenivid.motion.fixed_edges import Mask
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.analyse.key_frames import FramePair, find_unmatched, measure_worst_window
 
+_Strokes = NDArray[np.bool_]
 _LONGEST_REUSE_S = 0.15
 """Age up to which the network's result serves. A faint caption, or one that fades in, is found so late."""
 _WORD_WINDOW = (12, 5)
@@ -42,7 +43,7 @@ class OverlayWatch:
     def __init__(self) -> None:
         self._reused_s: Fraction | None = None
         """The timestamp of the last drawing that reused the network's result."""
-        self._strokes: Mask = np.zeros((0, 0), bool)
+        self._strokes: _Strokes = np.zeros((0, 0), bool)
         self._examined_s = Fraction(0)
         """The overlays of the last drawing that the network has seen, and its timestamp."""
 
@@ -61,7 +62,7 @@ class OverlayWatch:
         self._reused_s = pair.time_s if can_reuse else None
         return can_reuse
 
-    def _recall_strokes(self, pair: FramePair) -> Mask:
+    def _recall_strokes(self, pair: FramePair) -> _Strokes:
         assert pair.key_content
         if (key_s := pair.time_s - pair.elapsed_s) != self._reused_s:
             self._strokes = pair.key_content.overlays > _OVERLAY
@@ -73,14 +74,18 @@ def _may_have_word(pair: FramePair, frame: MotionFrame) -> bool:
     assert pair.content
     match = pair.match()
     is_new: Plane = find_unmatched(match) * (np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST)
+    if measure_worst_window(is_new, _WORD_WINDOW) < _WORD_EDGES:
+        return False
     is_sharp = cv.morphologyEx(pair.content.luma, cv2.MORPH_GRADIENT, square_kernel(1)) > _SHARP
     edges = is_new * resize(is_sharp.astype(np.float32), is_new.shape)
     return measure_worst_window(edges, _WORD_WINDOW) >= _WORD_EDGES
 
 
-def _has_switched(strokes: Mask, pair: FramePair) -> bool:
+def _has_switched(strokes: _Strokes, pair: FramePair) -> bool:
     """Whether these letters, of either frame, have neither stayed in place nor followed the flow."""
     assert pair.content and pair.key_content
+    if not strokes.any():
+        return False
     now, key = pair.content.luma, pair.key_content.luma
     changed = strokes & (cv.absdiff(now, key) > _SWITCHED)
     if not changed.any():

@@ -45,13 +45,19 @@ class FindOverlays(Stage):
     def _track(self, detected: tuple[Part, list[Content]]) -> Part:
         part, contents = detected
         if isinstance(part, Frame) and _is_carried(part):
-            assert self._state is not None and part.choice and part.choice.match
-            track = carry_overlays(self._state, contents[0].luma, part.choice.match.flow)
-            kept = self._state if part.skipped else track  # the next frame's flow leads to the last drawing
-            return replace(part, overlays=(self._add_card(kept, track.overlays, self._state, contents[0]),))
+            return replace(part, overlays=(self._carry(part, contents[0]),))
         motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
         found = tuple(self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions))
         return with_state(replace(part, overlays=found), self)
+
+    def _carry(self, frame: Frame, content: Content) -> Overlays | None:
+        before = self._state
+        assert before is not None and frame.choice and frame.choice.match
+        if frame.skipped and not (before.overlays or before.card):
+            return None
+        track = carry_overlays(before, content.luma, frame.choice.match.flow)
+        kept = before if frame.skipped else track  # the next frame's flow leads to the last drawing
+        return self._add_card(kept, track.overlays, before, content)
 
     def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> Overlays | None:
         before = None if part.cuts[index] else self._state
