@@ -13,7 +13,7 @@ from scenivid.perception.faces.head import FINE_GRID, Head, parser_view
 from scenivid.perception.faces.headwear import find_headwear, update_headwear
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import Visibility
-from scenivid.perception.labels.label_map import LabelMap
+from scenivid.perception.labels.label_map import Label, LabelMap
 from scenivid.perception.labels.labeller import _paste_maps
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import HAIR, HAT, MOUTH
@@ -53,7 +53,7 @@ def hair_at(headwear, *points):
     parts = np.zeros((MOUTH + 1, 48, 48), np.float32)
     seen = Observation(track, parts, None, Visibility(Fader(True, 1.0)), headwear=headwear)
     matte = Matte(*np.ones((4, *SIZE), np.float32))
-    labels = LabelMap(FINE_GRID, np.zeros((7, *FINE_GRID.view.size), np.float32), FACE.matrix)
+    labels = LabelMap(FINE_GRID, np.zeros((len(Label), *FINE_GRID.view.size), np.float32), FACE.matrix)
     hair = _paste_maps(matte, SimpleNamespace(faces={0: seen}), {0: labels}, SIZE).hair
     return pytest.approx([hair[point] for point in points], abs=0.05)
 

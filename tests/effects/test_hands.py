@@ -13,6 +13,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.perception import people_parser as parts
 from scenivid.perception.hands import tracking
 from scenivid.perception.hands.hand import FINGERS, Hand
+from scenivid.perception.labels.label_map import Label
 
 SKINS = (0.92, 0.75, 0.65), (0.42, 0.27, 0.2)
 PALM_PX = 50
@@ -89,6 +90,15 @@ FINGER_X = 92
 FINGER_MIDDLES = np.s_[[117, 127, 137, 147], 80:102]
 CREASE = np.s_[130:135, FINGER_X]
 FINGERTIP = np.s_[127, 110:120]
+
+
+def test_the_label_map_shows_no_part_of_the_face_behind_a_hand(studio):
+    rig = FaceRig(studio.parser, studio)
+    rig(studio.film(SKINS[0]))
+    labels = rig.labels.maps[0]
+    covered = labels[Label.HAND] > 0.99
+    assert covered.mean() > 0.02 and labels.whole_face.max() > 0.9
+    assert max(plane[covered].max() for plane in (labels.whole_face, labels[Label.MOUTH])) < 0.02
 
 
 @pytest.mark.parametrize("skin", SKINS)

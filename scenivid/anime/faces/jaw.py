@@ -24,7 +24,6 @@ from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.labels.label_map import Label, LabelMap
-from scenivid.perception.people_parser import BACKGROUND
 
 _TAPER = (0, 0.05, 0.13, 0.2, 0.21, 0.16, 0.09, 0.16, 0.21, 0.2, 0.13, 0.05, 0)
 """How far the line moves inwards, ear to ear."""
@@ -97,7 +96,7 @@ def measure_jaw(head: Head, labels: LabelMap, before: Jaw | None, stubble: float
     in_view = 1 - is_far * ramp(abs(head.face.yaw), *_HIDES_FAR_SIDE)
     neck = (in_view * ramp(skin, *_NECK))[:, None].astype(np.float32)
     neck = gaussian_blur(neck, _SMOOTHING)
-    room = _measure_room(head)
+    room = _measure_room(head, labels)
     pinned = _find_pinned(head)
     if before is None:
         return Jaw(offsets, neck, room, pinned)
@@ -132,10 +131,10 @@ def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: floa
     cel.through(_WARP_GRID.view.matrix).warp(shifts.astype(np.float32))
 
 
-def _measure_room(head: Head) -> Array:
+def _measure_room(head: Head, labels: LabelMap) -> Array:
     contour = head.face.contour
     behind = contour - _BEHIND * _inward_normals(contour)
-    rigid = head.probability(BACKGROUND, behind).max(0)
+    rigid = head.at(labels[Label.BACKGROUND], behind).max(0)
     free = ramp(np.maximum(rigid, rigid[::-1]), *_NO_BACKGROUND)
     return ramp(gaussian_blur(free[:, None], _ROOM_SIGMA), *_ROOM)
 

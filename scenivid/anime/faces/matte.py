@@ -17,7 +17,7 @@ from scenivid.anime.faces.attire import Attire
 from scenivid.anime.faces.cel import edge_distance
 from scenivid.anime.faces.coverage import traced_share
 from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
-from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_zones, trace_features
+from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_visible, find_zones, trace_features
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, gaussian_blur, masked_mean, square_kernel
 from scenivid.imaging.geometry import Array, ellipse, follow, lerp, map_points
@@ -31,9 +31,9 @@ from scenivid.perception.faces.glasses import Rims, update_rims
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference, regrid
 from scenivid.perception.faces.make_up import find_make_up, split_patches
 from scenivid.perception.faces.observation import Observation
+from scenivid.perception.faces.skin_colour import IN_GAMUT, rate_skin_colour
 from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.labels.label_map import Label, LabelMap
-from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAT, MOUTH
 
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
 _BEARD_SIGMA = 0.11  # a blur that joins its patches
@@ -46,7 +46,7 @@ _BEARD_REACH = (2.2, 2.3)  # the same for a beard, which fades into the style's 
 _REACH_FADE = (1.0, 0.82)  # in those radii
 _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 
-# The parser's probabilities.
+# The shares of labels.
 _POSSIBLE = (0.08, 0.3)
 _SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
 _HAIRY = (0.12, 0.72)
@@ -56,9 +56,7 @@ _FULL_HAIR = (0.035, 0.06)  # of hair, over the whole grid; a lone patch may be 
 _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 
 # Colours, as differences of `Head.relative`.
-_GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
-_BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # for a beard, around its mean
-_IN_GAMUT = (1.2, 0.7)  # in multiples of those
+_BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # how far light and shadow move a beard's
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
@@ -195,11 +193,11 @@ def measure_matte(
         glasses = _approach(before.glasses if before else None, attire.role.rims)
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, labels, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
-    zones = find_zones(head, seen.eyes, visibility, attire)
+    zones = find_zones(head, labels, seen.eyes, visibility, attire)
     beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
-        beard = _find_beard(head, facial_hair)
-        whiskers = _find_whiskers(head, facial_hair, beard, visibility) * attire.filmed_beard
+        beard = _find_beard(head, labels, facial_hair)
+        whiskers = _find_whiskers(head, labels, facial_hair, beard, visibility) * attire.filmed_beard
     matte = _classify(head, labels, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
     matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
     if before is not None:
@@ -214,7 +212,7 @@ def measure_matte(
         matte,
         erased=erased,
         traced=undrawn
-        * trace_features(head, attire.spared_rims * (1 - attire.dark_lenses), traced_share(seen)),
+        * trace_features(head, labels, attire.spared_rims * (1 - attire.dark_lenses), traced_share(seen)),
     )
 
 
@@ -225,15 +223,15 @@ def _classify(
     grid = head.grid
     border = square_kernel(BORDER * grid.unit)
     extent = _extent(head, _REACH)
-    lenses = np.minimum(head.plane(GLASSES), labels[Label.CLOTHES])
-    visible = (labels[Label.FACE, Label.FACIAL_HAIR] + lenses) * (1 - head.thin_objects)
+    lenses = labels[Label.GLASSES]
+    visible = find_visible(head, labels)
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
     facial = labels[Label.FACE] + lenses * zones.inside * (1 - dark) * max(
         part.level for part in visibility.features
     )
     bare = (facial + labels[Label.NECK]) * (1 - head.thin_objects)
 
-    in_gamut = ramp(measure_difference(head.relative, _GAMUT), *_IN_GAMUT)
+    in_gamut = rate_skin_colour(head)
     # Below the eyes, a lamp may give half of the face any colour.
     cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
     sure = ramp(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
@@ -243,7 +241,7 @@ def _classify(
     unlike = measure_difference(head.relative - nearby, _TOLERANCE)
     skin = ramp(gaussian_blur(ramp(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramp(bare, *_POSSIBLE)
     if undrawn := 1 - erasure_of(visibility.mouth):  # filmed lips and teeth stay
-        skin *= 1 - undrawn * ramp(head.plane(MOUTH), *_SHOWS)
+        skin *= 1 - undrawn * ramp(labels[Label.MOUTH], *_SHOWS)
     plausible = ramp(unlike, *_BLEMISH)
     interior = ramp(cv.erode(visible, border), *_LIKELY)
     interior *= reduce(np.maximum, [plausible * ramp(facial, *_LIKELY), zones.replaced, whiskers])
@@ -269,15 +267,15 @@ def _classify(
         opacity=extent,
         whiskers=whiskers,
         beard=np.zeros_like(skin),
-        unhidden=cv.dilate(ramp(visible + head.plane(BACKGROUND), *_SHOWS), border),
+        unhidden=cv.dilate(ramp(visible + labels[Label.BACKGROUND], *_SHOWS), border),
         make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
         colours=head.divide_by_skin(head.source),
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
-        dulled=_find_dulled_skin(head, visibility, zones),
+        dulled=_find_dulled_skin(head, labels, visibility, zones),
         rims=zones.rims,
-        hair=ramp(labels[Label.HAIR] + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        hair=ramp(labels[Label.HAIR, Label.HAT], *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         glossy=ramp(cv.erode(labels[Label.HAIR], border), *_SURE)
         * ramp(labels[Label.HAIR].mean(), *_FULL_HAIR),
         lit=lit,
@@ -325,36 +323,41 @@ def _find_inner_ears(head: Head, labels: LabelMap, matte: SkinMatte) -> Array:
     return np.asarray(inner * ramp(skin, *_LIKELY) * ramp(head.brightness, *_EARPHONE))
 
 
-def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
+def _find_beard(head: Head, labels: LabelMap, facial_hair: FacialHair) -> Array:
     """The parser's beard without the lips, and without cheeks that are nearer to the skin's colour."""
     grid = head.grid
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
     likeness = measure_difference(head.relative, _BEARD_GAMUT) / (
         np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3
     )
-    beard = blur_within(head.beard * ramp(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit)
-    lips = cv.dilate(head.mouth, square_kernel(BORDER * grid.unit / 2))
-    return np.asarray(ramp(beard, *_HAIRY) * ramp(head.visible - lips, *_SHOWS))
+    visible = find_visible(head, labels)
+    beard = labels[Label.BEARD] * ramp(likeness, *_BEARD_LIKENESS)
+    beard = blur_within(beard, visible, _BEARD_SIGMA * grid.unit)
+    lips = cv.dilate(labels[Label.MOUTH], square_kernel(BORDER * grid.unit / 2))
+    return np.asarray(ramp(beard, *_HAIRY) * ramp(visible - lips, *_SHOWS))
 
 
-def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
+def _find_whiskers(
+    head: Head, labels: LabelMap, facial_hair: FacialHair, beard: Array, visibility: Visibility
+) -> Array:
     """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    marked = ramp(beard, *_POSSIBLE) * ramp(measure_difference(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    marked = ramp(beard, *_POSSIBLE) * ramp(measure_difference(head.relative - own, _BEARD_GAMUT), *IN_GAMUT)
     lower_face = head.grid.zone(head.face.outline) * ramp(head.grid.points[..., 1], *_BEARD_FROM)
     whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
         head, _BEARD_REACH
     )
-    return np.asarray(np.minimum(whiskers, ramp(head.visible, *_SHOWS)))
+    return np.asarray(np.minimum(whiskers, ramp(find_visible(head, labels), *_SHOWS)))
 
 
-def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array:
+def _find_dulled_skin(head: Head, labels: LabelMap, visibility: Visibility, zones: Zones) -> Array:
     """It reaches the silhouette, and spares glasses, and the whites of filmed eyes and teeth."""
     if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_DULLED_UNITS)):
         return np.zeros_like(zones.inside)
     spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone])
     within = cv.dilate(zones.inside, square_kernel(border_of(head) * head.grid.unit))
-    return np.asarray(opacity * head.core * within * ramp(head.plane(FACE), *_LIKELY) * (1 - spared))
+    skin = ramp(find_visible(head, labels), *_SURE) * ramp(labels[Label.FACE], *_LIKELY)
+    return np.asarray(opacity * skin * within * (1 - spared))
 
 
 def _extent(head: Head, radii: tuple[float, float]) -> Array:

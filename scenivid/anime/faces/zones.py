@@ -19,7 +19,7 @@ from scenivid.perception.faces.eye_places import EyePlaces
 from scenivid.perception.faces.face import BROWS, CROWN
 from scenivid.perception.faces.head import FINE, Head
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import BROW, EYE, GLASSES
+from scenivid.perception.labels.label_map import Label, LabelMap
 
 BORDER = 0.08
 """From the silhouette inwards, the style's lines always stay."""
@@ -41,7 +41,7 @@ _NOSE_MARGIN = 0.03
 _PARSED_MARGIN = 0.09  # around an eye or a brow that the parser has placed
 _PARSED_EYE_HEIGHT = 0.08  # half of it
 
-# The parser's probabilities.
+# The shares of labels.
 _POSSIBLE = (0.08, 0.3)
 _SURE = (0.5, 0.85)
 _LIKELY = (0.25, 0.55)
@@ -75,20 +75,22 @@ class Zones:
     """Around filmed glasses that stay."""
 
 
-def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: Attire) -> Zones:
+def find_zones(
+    head: Head, labels: LabelMap, places: EyePlaces, visibility: Visibility, attire: Attire
+) -> Zones:
     """The zones of a head whose parts are drawn as far as `visibility` says."""
     grid = head.grid
     mesh = head.face.mesh
     form = erasure_of(visibility.form)
-    inside = _find_inside(head, places, form)
+    inside = _find_inside(head, labels, places, form)
     frames = eyes = nowhere = np.zeros_like(inside)
     if attire.filmed_glasses or attire.spared_rims:
-        frames = ramp(cv.dilate(head.plane(GLASSES), square_kernel(BORDER * grid.unit)), *_POSSIBLE)
+        frames = ramp(cv.dilate(labels[Label.GLASSES], square_kernel(BORDER * grid.unit)), *_POSSIBLE)
         # The parser misses parts of a wire frame.
         frames = np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
     zones = [(nowhere, 0.0)]
     if visibility.drawn.level and form < 1:
-        mouth, _ = grid.measure_blob(head.mouth**2, head.probes.mean(0) + _MOUTH_OFFSET)
+        mouth, _ = grid.measure_blob(labels[Label.MOUTH] ** 2, head.probes.mean(0) + _MOUTH_OFFSET)
         zones.append(((1 - form) * grid.zone(mouth + _NOSE_AND_LIPS), 0.0))
     if visibility.form.level:
         zones.append((grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)))
@@ -115,7 +117,7 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
     return Zones(inside, np.maximum(features, redrawn), np.maximum(replaced, redrawn), eyes, spared)
 
 
-def trace_features(head: Head, glasses: float, detail: float) -> Array:
+def trace_features(head: Head, labels: LabelMap, glasses: float, detail: float) -> Array:
     """The darkness of the filmed features, 0..1. Those that the parser sees show however faint they are.
 
     Args:
@@ -123,14 +125,19 @@ def trace_features(head: Head, glasses: float, detail: float) -> Array:
     """
     depth = float(np.interp(head.face.unit, _TRACE_UNITS, _TRACE_DEPTHS))
     lines = detail * ramp(head.valleys, _TRACE_FROM * depth, depth)
-    valleys = head.valleys * ramp(head.plane(EYE) + glasses * head.plane(GLASSES), *_POSSIBLE)
+    valleys = head.valleys * ramp(labels[Label.EYE] + glasses * labels[Label.GLASSES], *_POSSIBLE)
     deepest = gaussian_blur(cv.dilate(valleys, square_kernel(_FEATURE_REACH * head.grid.unit)), FINE)
     shapes = ramp(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)
     solid = ramp(gaussian_blur(np.maximum(lines, shapes), _TRACE_SIGMA * head.grid.unit), *_SOLID)
-    brows = ramp(head.plane(BROW), *lerp(_SURE, _LIKELY, detail).tolist()) * float(
+    brows = ramp(labels[Label.BROW], *lerp(_SURE, _LIKELY, detail).tolist()) * float(
         lerp(*_BROW_OPACITY, detail)
     )
-    return np.asarray(reduce(np.maximum, [solid, _trace_mouth(head), brows]))
+    return np.asarray(reduce(np.maximum, [solid, _trace_mouth(head, labels[Label.MOUTH]), brows]))
+
+
+def find_visible(head: Head, labels: LabelMap) -> Array:
+    """1 where nothing covers the face."""
+    return np.asarray(labels.whole_face * (1 - head.thin_objects))
 
 
 def border_of(head: Head) -> float:
@@ -138,10 +145,9 @@ def border_of(head: Head) -> float:
     return max(BORDER, _BORDER_PX / head.face.unit)
 
 
-def _trace_mouth(head: Head) -> Array:
+def _trace_mouth(head: Head, mouth: Array) -> Array:
     """One stroke along the darkest part of the parser's mouth."""
     grid = head.grid
-    mouth = head.mouth
     weights = (mouth**2 * (head.valleys + _FAINTEST)) ** 2 + 1e-12
     y = grid.points[:, :1, 1]
     total, moment = (
@@ -151,12 +157,14 @@ def _trace_mouth(head: Head) -> Array:
     return np.asarray(ramp(abs(y - moment / total), _MOUTH_LINE + pixel, _MOUTH_LINE) * ramp(mouth, *_LIKELY))
 
 
-def _find_inside(head: Head, places: EyePlaces, form: float) -> Array:
+def _find_inside(head: Head, labels: LabelMap, places: EyePlaces, form: float) -> Array:
     """The mesh's outline as far as the form is drawn, and otherwise the parser's."""
     outline = np.vstack([head.face.outline, head.face.mesh[CROWN[3:-3]] + _FOREHEAD])
     inside = head.grid.zone(outline, margin=-border_of(head))
     if form == 1:
         return inside
-    parsed = ramp(cv.erode(head.visible, square_kernel(border_of(head) * head.grid.unit / 2)), *_SURE)
+    parsed = ramp(
+        cv.erode(find_visible(head, labels), square_kernel(border_of(head) * head.grid.unit / 2)), *_SURE
+    )
     middle = places.centres[int(places.yaw < 0)] + np.multiply(_FROM_EYE, (places.yaw, 1))
     return lerp(parsed * ramp(head.grid.distances(middle, _OWN_FACE), *_OWN_EDGE), inside, form)

@@ -17,7 +17,8 @@ from scenivid.perception.hands.edges import FilmedEdges
 from scenivid.perception.hands.hand import FINGER_RADIUS, Hand
 
 _EDGE = (-1.5, 1.5)  # in pixels of the grid
-_BARE = (0.15, 0.5)  # the probability of skin; without it, the landmarks lie behind a sleeve or a cup
+BARE = (0.15, 0.5)  # the probability of skin; without it, the landmarks lie behind a sleeve or a cup
+SURE = (0.3, 0.7)  # the probability from which skin is a face, or lies in front of one
 
 # Hands with landmarks, in `FINGER_RADIUS`.
 _REACH = 1.0  # by which they miss the filmed edge
@@ -25,7 +26,6 @@ _SLIT = 0.4  # half of the widest gap between fingers that is only a crease
 _EXPLAINED = (2.0, 1.2)  # the distance from that edge within which more skin is no arm
 
 # Other skin in front of a face.
-_SURE = (0.3, 0.7)  # its probability
 _BORDER = 0.4  # of the frame, whose repetition in the crop looks like an arm
 _SPREAD_SIGMA = 0.55
 _CONTINUED = (0.1, 0.16)  # a blur of it, and the level at which more skin belongs to it
@@ -53,12 +53,12 @@ def find_hands(
         distance = cv.morphologyEx(distance, cv2.MORPH_CLOSE, square_kernel(_SLIT * radius))
         # Only trusted landmarks overrule the crop's face.
         allowed = lerp(bare, any_skin, hand.shown.on * ramp(-whole / radius, *_EXPLAINED))
-        found = np.maximum(found, hand.shown.level * ramp(distance, *_EDGE) * ramp(allowed, *_BARE))
+        found = np.maximum(found, hand.shown.level * ramp(distance, *_EDGE) * ramp(allowed, *BARE))
         unexplained *= 1 - hand.shown.level * ramp(-distance / radius, *_EXPLAINED)
-    spread = wide_blur(ramp(unexplained, *_SURE), _SPREAD_SIGMA * head.grid.unit)
+    spread = wide_blur(ramp(unexplained, *SURE), _SPREAD_SIGMA * head.grid.unit)
     if spread.max() > _CONTINUED[0]:
         sigma = _ARM_SIGMA * head.grid.unit
         arm = gaussian_blur(bare * ramp(spread, *_CONTINUED), sigma)
         distance = (arm - 0.5) * (sigma * math.sqrt(math.tau))  # a blurred edge has the slope 1 / (σ √(2π))
-        found = np.maximum(found, ramp(edges.attract(distance, sigma), *_EDGE) * ramp(bare, *_BARE))
+        found = np.maximum(found, ramp(edges.attract(distance, sigma), *_EDGE) * ramp(bare, *BARE))
     return found, ramp(spread, *_DISPUTED)

@@ -20,16 +20,13 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parser
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.grid_flow import GridFlow
-from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference
+from scenivid.perception.faces.head import FINE, Head, HeadGrid
 from scenivid.perception.faces.neighbours import find_own_zone
-from scenivid.perception.hands.cover import find_hands
+from scenivid.perception.faces.skin_colour import rate_skin_colour
+from scenivid.perception.hands.cover import BARE, SURE, find_hands
 from scenivid.perception.hands.hand import Hand
 
 _INNER_MARGIN = -0.12  # other skin within this lies in front of the face
-_SURE = (0.3, 0.7)  # the probability of a face
-_BARE = (0.15, 0.5)  # that of any skin
-_NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # from the face's colour, in `Head.relative`
-_IN_GAMUT = (1.2, 0.7)  # in multiples of that
 _AKIN_SIGMA = 0.13  # wider than a strand or a necklace
 _AKIN = (0.45, 0.8)
 _MATTE_SIGMA = 0.4  # a blur of the matte, which loses the edges of a neck
@@ -48,20 +45,30 @@ class Label(IntEnum):
     """With the ears."""
     HAND = 2
     """With any other skin in front of the face."""
-    OTHER_SKIN = 3
-    HAIR = 4
-    FACIAL_HAIR = 5
-    CLOTHES = 6
-    """With hats and glasses."""
+    HAIR = 3
+    FACIAL_HAIR = 4
+    GLASSES = 5
+    HAT = 6
+    BACKGROUND = 7
+    # The features lie on the regions above. They are faint, and change quickly, so they aren't steadied.
+    EYE = 8
+    BROW = 9
+    MOUTH = 10
+    """As `Head.mouth`."""
+    BEARD = 11
+    """As `Head.beard`."""
+
+
+_REGIONS = slice(Label.EYE)
 
 
 @dataclass(frozen=True, eq=False)
 class LabelMap:
-    """Each label's share of the pixels of a head grid, 0..1. What remains is not this person."""
+    """Each label's share of the pixels of a head grid, 0..1."""
 
     grid: HeadGrid
     planes: Array
-    """Float32, [7, h, w]."""
+    """Float32, one for each `Label`."""
     matrix: Array
     """`Face.matrix` in the latest frame."""
     has_landmarks: bool = False
@@ -71,20 +78,28 @@ class LabelMap:
         """The share of one label, or of any of several."""
         return np.asarray(self.planes[labels] if isinstance(labels, Label) else self.planes[[*labels]].sum(0))
 
+    @property
+    def whole_face(self) -> Array:
+        """The face with its glasses and its beard, where nothing covers it."""
+        return self[Label.FACE, Label.FACIAL_HAIR, Label.GLASSES]
+
     def follow(self, head: Head, motion: PlaneMotion | None) -> LabelMap:
-        """Carry the map onto the next frame. Most of it moves with the head."""
+        """Carry the regions onto the next frame, for `update`. Most of them move with the head."""
         previous = self.grid.view.then(self.matrix)
         flow = GridFlow.of(head.view, previous, None if motion is None else motion.flow, head.frame.size)
         if self.grid == head.grid:
             moving = ramp(np.hypot(flow.u, flow.v), *_OWN_MOTION)
             flow = GridFlow(head.view, previous, flow.u * moving, flow.v * moving)
-        return LabelMap(head.grid, np.array([flow.fetch(plane) for plane in self.planes]), head.face.matrix)
+        regions = np.array([flow.fetch(plane) for plane in self.planes[_REGIONS]])
+        return LabelMap(head.grid, regions, head.face.matrix)
 
     def update(self, seen: LabelMap) -> LabelMap:
-        """Ignore noise, but follow a large change at once. All labels change together."""
-        change = seen.planes - self.planes
+        """Ignore noise, but follow a large change at once. All regions change together."""
+        change = seen.planes[_REGIONS] - self.planes[_REGIONS]
         share = follow_share(gaussian_blur(abs(change).max(0), FINE), _SLACK)
-        return replace(seen, planes=self.planes + share * change)
+        planes = seen.planes.copy()
+        planes[_REGIONS] = self.planes[_REGIONS] + share * change
+        return replace(seen, planes=planes)
 
 
 def fuse_labels(
@@ -115,20 +130,30 @@ def fuse_labels(
     hand, disputed = find_hands(head, hands, bare, inner, np.maximum(facial + bare, skin))
     neck = (bare - hand).clip(0) * free * (1 - disputed) * _confirm_neck(head, bare, skin * (1 - facial))
     neck *= _find_attached(facial * own + facial_hair, bare, hand, grid)
-    behind = 1 - hand
-    face = facial * own * behind
-    rest = (1 - face - neck - hand).clip(0)
-    other_skin = np.minimum(skin * (1 - facial), rest)
-    worn = head.plane(parser.CLOTHES, parser.HAT, parser.GLASSES) + hair * hat
-    others = behind * np.array([hair * (1 - hat), facial_hair * free, worn])
-    planes = np.array([face, neck, hand, other_skin, *others], np.float32)
+    behind_hands = {
+        Label.FACE: facial * own,
+        Label.HAIR: hair * (1 - hat),
+        Label.FACIAL_HAIR: facial_hair * free,
+        Label.GLASSES: head.plane(parser.GLASSES),
+        Label.HAT: head.plane(parser.HAT) + hair * hat,
+        Label.BACKGROUND: head.plane(parser.BACKGROUND),
+        Label.EYE: head.plane(parser.EYE),
+        Label.BROW: head.plane(parser.BROW),
+        Label.MOUTH: head.mouth,
+        Label.BEARD: head.beard,
+    }
+    planes = np.empty((len(Label), *hand.shape), np.float32)
+    planes[Label.NECK], planes[Label.HAND] = neck, hand
+    uncovered = 1 - hand
+    for label, plane in behind_hands.items():
+        planes[label] = plane * uncovered
     return LabelMap(grid, planes, head.face.matrix, bool(hands))
 
 
 def _confirm_neck(head: Head, bare: Array, matte: Array) -> Array:
     """1 where the coarser `matte` agrees with `bare` skin, or has some nearby in about the face's hue."""
     grid = head.grid
-    in_gamut = ramp(measure_difference(head.relative, _NECK_GAMUT), *_IN_GAMUT)
+    in_gamut = rate_skin_colour(head)
     akin = ramp(blur_within(in_gamut, bare + np.float32(1e-3), _AKIN_SIGMA * grid.unit), *_AKIN)
     nearby = blur_within(matte, bare + np.float32(1e-3), _MATTE_SIGMA * grid.unit)
     possible = np.maximum(ramp(nearby, *_SOME_MATTE), ramp(grid.points[:, :1, 1], *_EARS))
@@ -138,6 +163,6 @@ def _confirm_neck(head: Head, bare: Array, matte: Array) -> Array:
 def _find_attached(face: Array, bare: Array, hand: Array, grid: HeadGrid) -> Array:
     """1 on the skin that is reached from a face without crossing much else, or a hand above the chin."""
     skin = lerp(bare, ramp(grid.points[:, :1, 1], *_EARS[::-1]), hand)
-    distances = np.asarray(_CROSSED[0] * ramp(face, *_SURE[::-1]), np.float32)
-    shorten_distances(distances, ramp(face + skin, *_BARE[::-1]) / np.float32(grid.unit), 1.0)
+    distances = np.asarray(_CROSSED[0] * ramp(face, *SURE[::-1]), np.float32)
+    shorten_distances(distances, ramp(face + skin, *BARE[::-1]) / np.float32(grid.unit), 1.0)
     return ramp(distances, *_CROSSED)

@@ -40,7 +40,7 @@ _ONE_GARMENT = (0.07, 0.16)
 _SHADING = np.diag([0.15, 1, 1]).astype(np.float32) @ OPPONENTS
 """From log RGB to hues, which a shadow changes little. The next differences are in those."""
 _FACE_HUE = 0.06
-"""The difference from the face within which skin is real."""
+"""The difference from the face within which skin is real. A shirt may well pass `rate_skin_colour`."""
 _GRADUAL = 0.025
 """The change from pixel to pixel that light causes on a body. A collar or a hem causes more."""
 _CONTINUED = (0.12, 0.05)
