@@ -81,7 +81,7 @@ def test_a_cut_from_black_is_found() -> None:
 
 
 def test_clips_of_any_length_and_depth_give_the_same_cuts() -> None:
-    frames = torch.cat([_shot(seed, count=1).expand(LENGTH, -1, -1, -1) for seed in (0, 1)])
+    frames = torch.cat([_shot(0), _shot(1)])
     whole = CutDetector().cuts(_clip(frames))
     detector = CutDetector()
     parts = [begins for part in frames.split(3) for begins in detector.cuts(_clip(part))]
