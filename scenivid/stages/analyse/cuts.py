@@ -150,7 +150,8 @@ def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
         return False
     if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    limit = SAME_SCENE if past[-1].score < _MIN_SCORE else _SAME_CHANGING_SCENE
+    was_calm = len(past) > 1 and past[-1].score < _MIN_SCORE  # the first frame has no score
+    limit = SAME_SCENE if was_calm else _SAME_CHANGING_SCENE
     return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < limit for stats in past)
 
 

@@ -39,7 +39,7 @@ _MAX_UNMATCHED_SKIN = 0.42
 _SKIN_MARGIN = 2
 """Pixels of the flow by which the parser misses the blurred edge of a hand."""
 _SKINLESS_S = 0.15
-"""How long after a drawing without any such area of skin the parser isn't asked again."""
+"""After a drawing without such an area of skin, the frames of this time are taken to have none either."""
 
 
 @dataclass(frozen=True)
@@ -85,9 +85,8 @@ class DrawingSelector(FrameSelector):
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
         changes = self._find_changes(pair) if pair.distance > 1 and pair.changes is None else pair.changes
-        return replace(
-            super()._complete(pair, choice, key), changes=changes, reuses_overlays=pair.reuses_overlays
-        )
+        choice = super()._complete(pair, choice, key)
+        return replace(choice, changes=changes, reuses_overlays=pair.reuses_overlays)
 
     def _is_calm(self, pair: FramePair) -> bool:
         if pair.is_transition:  # a handover needs several drawings
