@@ -18,6 +18,7 @@ from benchmarks.results import (
     EVERY_FRAME,
     PER_FRAME,
     REAL_SKY,
+    SCENE_EVERY_FRAME,
     SCENE_PER_FRAME,
     SOURCE,
     STYLES,
@@ -40,6 +41,7 @@ _VARIANTS: dict[str, dict[str, Any]] = {
     **{style: {"style": style} for style in STYLES},
     EVERY_FRAME: _WITHOUT_INBETWEENS,
     PER_FRAME: _WITHOUT_INBETWEENS | {"consistency": 0},
+    SCENE_EVERY_FRAME: _WITHOUT_INBETWEENS | {"style": "scene"},
     SCENE_PER_FRAME: _WITHOUT_INBETWEENS | {"style": "scene", "consistency": 0},
     REAL_SKY: {"style": "anime", "sky": "keep"},
 }

@@ -39,8 +39,9 @@ EVERY_FRAME = "anime-every-frame"
 """The variant without inbetweens."""
 PER_FRAME = "anime-per-frame"
 """The same without deflickering."""
+SCENE_EVERY_FRAME = "scene-every-frame"
 SCENE_PER_FRAME = "scene-per-frame"
-"""And in `scene`."""
+"""Both in `scene`."""
 REAL_SKY = "anime-real-sky"
 """The variant with `--sky keep`."""
 VERDICTS = "stable", "flickers", "drifts", "lags"
@@ -73,6 +74,10 @@ _QUANTITIES = {
     "popping_over_source": _Quantity("Popping / source"),
 }
 _HEADLINE_QUANTITIES = {"popping_over_source": "Popping", "e_warp_over_source": "E_warp"}
+_HEADLINE_VARIANTS = {
+    "{} without the filter": (PER_FRAME, SCENE_PER_FRAME),
+    "**{} with the filter**": (EVERY_FRAME, SCENE_EVERY_FRAME),
+}
 _TIMED = {
     INBETWEENS: "{:.0f}",
     "fps": "{:.1f}",
@@ -82,7 +87,6 @@ _TIMED = {
     "MB": "{:.0f}",
 }
 _RATIO = "{:.2f}"
-_HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "Start-up, s": "Start-up, s", "MB": "Peak memory, MB"}
 _MISSING = "–"
 
 
@@ -162,7 +166,7 @@ def render(page: str, results: Results) -> str:
         )
     if results:
         texts["conditions"] = _conditions(results)
-    if all(name in results for name in SECTION_FRAMES):
+    if ALL_CLIPS in results and REELS in results:
         texts["headline"] = _headline(results)
     return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
 
@@ -252,7 +256,8 @@ def _take_medians(figures: Figures) -> Row:
 def _all_clips_table(clips: Figures, title: str) -> str:
     variants = _name_variants() | {
         REAL_SKY: "`anime --sky keep`",
-        SCENE_PER_FRAME: "`scene` without deflickering",
+        SCENE_EVERY_FRAME: "`scene`, every frame drawn",
+        SCENE_PER_FRAME: "`scene`, also without deflickering",
     }
     labels = {key: quantity.label for key, quantity in _QUANTITIES.items()}
     labels |= {verdict: f"Verdict: {verdict}" for verdict in VERDICTS}
@@ -264,18 +269,27 @@ def _all_clips_table(clips: Figures, title: str) -> str:
 
 
 def _headline(results: Results) -> str:
-    """The README's table: the medians of the clips without and with deflickering, and the speed."""
-    clips, timing = results[ALL_CLIPS].figures, results[TIMING].figures
-    unfiltered = dict(zip(STYLES, (PER_FRAME, SCENE_PER_FRAME), strict=True))
-    rows = []
-    for key, label in _HEADLINE_QUANTITIES.items():
-        rows.append(
-            [f"{label} without the filter", *(_summarize(clips, unfiltered[one], key) for one in STYLES)]
-        )
-        rows.append([f"**{label} with the filter**", *(_summarize(clips, one, key) for one in STYLES)])
-    for column, label in _HEADLINE_TIMED.items():
-        rows.append([label, *(_format_timed(timing.get(style, {}), column) for style in STYLES)])
-    return _markdown([_name_versions(results.values()), *map(_name_style, STYLES)], rows)
+    """The README's figures: the medians of the clips with every frame drawn, and the speed on the reels."""
+    clips = results[ALL_CLIPS]
+    rows = (
+        [label.format(quantity), *(_summarize(clips.figures, variant, key) for variant in pair)]
+        for key, quantity in _HEADLINE_QUANTITIES.items()
+        for label, pair in _HEADLINE_VARIANTS.items()
+    )
+    table = _markdown([_name_versions([clips, results[REELS]]), *map(_name_style, STYLES)], rows)
+    return f"{table}\n\n{_describe_reels(results[REELS])}"
+
+
+def _describe_reels(reels: Measurement) -> str:
+    medians = _take_medians(reels.figures)
+    fps, ratio, megabytes = (_format_timed(medians, column) for column in ("fps", "× FFmpeg", "MB"))
+    processor = reels.machine.partition(";")[0]
+    stable = sum(row["stable"][0] for row in reels.figures.values())
+    return (
+        f"On {len(reels.figures)} [real reels](docs/benchmarks.md#real-videos), `anime` renders a median of "
+        f"{fps} frames per second in {megabytes} MB, and takes {ratio} times FFmpeg's processor time "
+        f"({processor}). `eval flicker --quick` rates {stable:.0f} of them stable."
+    )
 
 
 def _conditions(results: Results) -> str:
