@@ -3,7 +3,7 @@
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import cv2
 import numpy as np
@@ -99,6 +99,24 @@ def test_busy_footage_is_drawn_where_its_caption_appears_changes_or_vanishes():
     for image, text in zip(images, ["", "We leave", "We leave", "We leave", "at dawn", "", ""], strict=True):
         cv2.putText(image, text, (60, 125), 0, 0.9, (255,) * 3, 2)
     assert run(images, rate_hz=30)[0] == "DD.DDD."
+
+
+def test_a_sharp_animation_is_drawn_although_it_is_no_caption():
+    images = with_shadow(pan([0] * 4))
+    images[1][100:130, 100:160] = 255 * (np.indices((30, 60)).sum(0) // 3 % 2)[..., None]
+    with patch("scenivid.stages.analyse.overlay_watch._OVERLAY", 2):
+        assert run(images, rate_hz=30)[0].startswith("DD")
+
+
+def test_a_faint_change_is_drawn_only_beside_a_caption():
+    patterns = []
+    for rows in np.s_[90:102], np.s_[10:22]:
+        images = pan([0] * 2)
+        images[1][rows, 100:140] += 35
+        for image in images:
+            cv2.putText(image, "We leave", (60, 130), 0, 0.9, (255,) * 3, 2)
+        patterns.append(run(images, rate_hz=30)[0])
+    assert patterns == ["DD", "D."]
 
 
 def test_drawings_reuse_the_overlays_of_a_caption_that_stays_and_find_a_new_one_at_once():

@@ -60,7 +60,7 @@ class DrawingSelector(FrameSelector):
     def __init__(self, height: int, width: int, rates: DrawingRates, effort: Effort) -> None:
         super().__init__(height, width, effort=effort)
         self._rates = rates
-        self._overlays = OverlayWatch()
+        self._overlays = OverlayWatch(rates.is_careful)
         self._skinless_s: Fraction | None = None
         """The timestamp of the last drawing that showed no skin."""
 

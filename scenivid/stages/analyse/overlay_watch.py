@@ -26,6 +26,12 @@ _SHARP = 60
 """Range of 8-bit luma around the edge of a letter. A hand that the flow loses is blurred, and has less."""
 _WORD_EDGES = 0.15
 """Share of `_WORD_WINDOW` that such edges cover."""
+_ANIMATED_EDGES = 0.25
+"""The same from which they need a drawing, although the network may take them for no overlay."""
+_SURROUNDINGS = square_kernel(24)
+"""Where the parts of an overlay that fade or move may lie, in pixels of the flow."""
+_MOST_UNMATCHED_NEARBY = 0.6
+"""Share of `_WORD_WINDOW` that may have no match there."""
 _OVERLAY = 0.97
 """The probability from which a pixel belongs to an overlay."""
 _SWITCHED = 24
@@ -40,7 +46,9 @@ _LEAST_SWITCHED = 0.04
 class OverlayWatch:
     """Compares consecutive frames with their last drawing. The pairs must have `Content`."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_careful: bool) -> None:
+        """`is_careful` also counts animations and fades that the network doesn't see."""
+        self._is_careful = is_careful
         self._reused_s: Fraction | None = None
         """The timestamp of the last drawing that reused the network's result."""
         self._strokes: _Strokes = np.zeros((0, 0), bool)
@@ -50,15 +58,20 @@ class OverlayWatch:
     def has_changed(self, pair: FramePair, frame: MotionFrame) -> bool:
         """Whether an overlay has gone or come, rather than stayed in place or followed the flow."""
         assert pair.content
-        if _has_switched(self._recall_strokes(pair), pair):
+        strokes = self._recall_strokes(pair)
+        if _has_switched(strokes, pair) or (self._is_careful and _is_disturbed(strokes, pair)):
             return True
-        return _may_have_word(pair, frame) and _has_switched(pair.content.overlays > _OVERLAY, pair)
+        edges = _measure_new_edges(pair, frame)
+        if self._is_careful and edges >= _ANIMATED_EDGES:
+            return True
+        return edges >= _WORD_EDGES and _has_switched(pair.content.overlays > _OVERLAY, pair)
 
     def reuse(self, pair: FramePair, frame: MotionFrame) -> bool:
         """Let a frame that will be drawn do without the network. Return False if it needs it."""
         strokes = self._recall_strokes(pair)
         is_recent = pair.time_s - self._examined_s < _LONGEST_REUSE_S
-        can_reuse = is_recent and not _has_switched(strokes, pair) and not _may_have_word(pair, frame)
+        is_same = is_recent and not _has_switched(strokes, pair)
+        can_reuse = is_same and _measure_new_edges(pair, frame) < _WORD_EDGES
         self._reused_s = pair.time_s if can_reuse else None
         return can_reuse
 
@@ -70,15 +83,25 @@ class OverlayWatch:
         return self._strokes
 
 
-def _may_have_word(pair: FramePair, frame: MotionFrame) -> bool:
+def _is_disturbed(strokes: _Strokes, pair: FramePair) -> bool:
+    """Whether the flow fails beside an overlay, as where a title fades letter by letter."""
+    if not strokes.any():
+        return False
+    unmatched = find_unmatched(pair.match())
+    is_near = cv.dilate(resize(strokes.astype(np.float32), unmatched.shape), _SURROUNDINGS) > 0.5
+    return measure_worst_window(unmatched * is_near, _WORD_WINDOW) > _MOST_UNMATCHED_NEARBY
+
+
+def _measure_new_edges(pair: FramePair, frame: MotionFrame) -> float:
+    """The greatest share of `_WORD_WINDOW` that has sharp edges without a match; 0 if it is small."""
     assert pair.content
     match = pair.match()
     is_new: Plane = find_unmatched(match) * (np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST)
     if measure_worst_window(is_new, _WORD_WINDOW) < _WORD_EDGES:
-        return False
+        return 0.0
     is_sharp = cv.morphologyEx(pair.content.luma, cv2.MORPH_GRADIENT, square_kernel(1)) > _SHARP
     edges = is_new * resize(is_sharp.astype(np.float32), is_new.shape)
-    return measure_worst_window(edges, _WORD_WINDOW) >= _WORD_EDGES
+    return measure_worst_window(edges, _WORD_WINDOW)
 
 
 def _has_switched(strokes: _Strokes, pair: FramePair) -> bool:
