@@ -1,8 +1,8 @@
 """Make the README's animation: python -m media.make_before_after FILM [FILM] docs/pictures
 
 It shows shots of Tears of Steel (Blender Foundation, CC-BY-3.0) beside the result of `scenivid stylize FILM`.
-The first FILM is an excerpt that begins with a soldier between ropes. The second one shows a young man beside
-a machine from 13 s on.
+The first FILM is an excerpt that begins with a soldier between ropes. The second one shows a soldier on a
+balcony from 2.1 s on.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from PIL import Image
 from media.make_effect_images import save_animation
 from scenivid import frames, stylize
 
-SHOTS_S = (Fraction(4, 24), Fraction(24, 24)), (Fraction(35, 2), Fraction(24, 24))
+SHOTS_S = (Fraction(9, 24), Fraction(24, 24)), (Fraction(70, 24), Fraction(24, 24))
 """The start and the duration of what is shown of each FILM."""
 CROP = np.s_[:, 110:750]
 """The rows and columns that are shown of a frame of 800×332 pixels."""
