@@ -250,6 +250,14 @@ def test_a_repeated_frame_repeats_its_drawing():
     assert np.array_equal(results[::2], results[1::2])
 
 
+def test_a_frame_that_is_repeated_with_a_codecs_noise_is_not_late():
+    images = with_shadow(pan([0, 0]))
+    noise = np.random.default_rng(0).integers(0, 3, images[1].shape, np.uint8)
+    pattern, results = run([*images, images[1] + noise], rate_hz=30)
+    assert pattern == "D.D"
+    assert np.array_equal(results[1], results[2])
+
+
 def test_nothing_of_the_next_shot_shows_before_a_cut():
     first = pan(range(2))
     pattern, results = run(first + pan(range(2), seed=1), rate_hz=60)

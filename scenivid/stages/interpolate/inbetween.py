@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 
 import numpy as np
 
@@ -40,6 +41,7 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.analyse.key_frames import measure_worst_window
 from scenivid.stages.frame import Frame
 
 _ALIKE = (0.3, 0.15)
@@ -58,6 +60,10 @@ _TEAR_REACH = 6
 """Distance around a tear in which the flow is replaced."""
 _OVERLAY_MARGIN = 3
 """How far the lines that a style draws around an overlay reach, in pixels of its matte."""
+_CHANGE_WINDOW = (5, 5)
+"""About an eye, in pixels of the flow."""
+_REPEAT_NOISE = 0.15
+"""Share of a busy frame's change by which a codec alters its copy. Real motion rarely stops so abruptly."""
 _BUSY_SEARCH = Dis(Effort.SPARSE)
 """Finds D in busy footage. A finer search would take a third longer, and change nothing visible there."""
 
@@ -83,22 +89,31 @@ def draw_inbetweens(
     earlier = previous.result
     if not all(frame.choice and frame.choice.is_calm for frame in frames):
         search = _BUSY_SEARCH
-    later = None if following is None else _follow_drawings(search, earlier, following)
+    later = cache(lambda: None if following is None else _follow_drawings(search, earlier, following))
     results = []
     for number, frame in enumerate(frames, 1):
-        result = _repeat(frame, previous) or _repeat(frame, following)
+        result = _repeat(frame, previous, following)
         if result is None:
-            result = _draw(frame, previous, later, number / (len(frames) + 1)).as_clip(earlier)
+            result = _draw(frame, previous, later(), number / (len(frames) + 1)).as_clip(earlier)
         results.append(replace(result, pts=frame.source.pts, durations=frame.source.durations))
     return results
 
 
-def _repeat(frame: Frame, drawing: Frame | None) -> Clip | StoredClip | None:
-    """The result of a drawing, if the frame has the same source."""
-    if drawing is None:
-        return None
+def _repeat(frame: Frame, previous: Frame, following: Frame | None) -> Clip | StoredClip | None:
+    """The result of a drawing that has the frame's source, as after a conversion from 24 to 30 fps."""
+    assert frame.choice
+    change = _measure_change(frame, previous)
+    if change == 0:
+        return previous.result
+    noise = 0 if frame.choice.is_calm else _REPEAT_NOISE * change
+    return following.result if following and _measure_change(frame, following) <= noise else None
+
+
+def _measure_change(frame: Frame, drawing: Frame) -> float:
+    """The difference of their sources where it is largest."""
     assert frame.choice and drawing.choice
-    return drawing.result if np.array_equal(frame.choice.frame.rgb, drawing.choice.frame.rgb) else None
+    difference = np.abs(frame.choice.frame.rgb - drawing.choice.frame.rgb).max(0)
+    return measure_worst_window(difference, _CHANGE_WINDOW)
 
 
 def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) -> _Later:
