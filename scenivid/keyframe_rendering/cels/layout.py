@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
-from scenivid.keyframe_rendering.cels.mesh import Cel, Points, Texture
+from scenivid.keyframe_rendering.cels.mesh import MeshCel, Points, Texture
 from scenivid.keyframe_rendering.storage import open_archive
 from scenivid.pixels import Bitmap
 
@@ -135,7 +135,7 @@ def texture_entries(name: str, texture: Texture) -> dict[str, NDArray[Any]]:
     return {name: texture.image, f"{name}_box": texture.box}
 
 
-def cel_entries(number: int, cel: Cel) -> dict[str, NDArray[Any]]:
+def cel_entries(number: int, cel: MeshCel) -> dict[str, NDArray[Any]]:
     parts = {f"cel{number}_{name}": getattr(cel, name) for name in (*_CEL_PARTS, "with_rim")}
     return texture_entries(f"cel{number}", cel.paint) | parts
 
@@ -160,11 +160,11 @@ def read_plate(path: Path, number: int) -> Texture:
         return _read_texture(entries, f"plate{number}")
 
 
-def read_cel(path: Path, number: int) -> Cel:
+def read_cel(path: Path, number: int) -> MeshCel:
     with open_archive(path) as entries:
         parts = {name: entries[f"cel{number}_{name}"] for name in _CEL_PARTS}
         with_rim = entries.get(f"cel{number}_with_rim")  # version 1.3 stored none
-        return Cel(_read_texture(entries, f"cel{number}"), **parts, with_rim=with_rim)
+        return MeshCel(_read_texture(entries, f"cel{number}"), **parts, with_rim=with_rim)
 
 
 def recolour(image: Bitmap, colours: Plane) -> Bitmap:

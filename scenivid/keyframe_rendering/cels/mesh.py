@@ -56,7 +56,7 @@ class Texture:
 
 
 @dataclass(frozen=True, eq=False)
-class Cel:
+class MeshCel:
     """A painted figure with its mesh."""
 
     paint: Texture

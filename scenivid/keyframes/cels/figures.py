@@ -12,7 +12,7 @@ from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
-from scenivid.keyframe_rendering.cels.mesh import Cel, Points, Size, Texture
+from scenivid.keyframe_rendering.cels.mesh import MeshCel, Points, Size, Texture
 from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.cutout import Cutout, trace_alpha
 from scenivid.keyframes.cels.footage import Footage
@@ -33,7 +33,7 @@ _SLACK_PX = 4
 """Margin of a cel's rectangle, which holds its soft edge."""
 _EDGE_SIGMA = 0.8
 _EDGE = (0.08, 0.33)
-"""A blur of the hole in the plate, and the ramp that makes `Cel.with_rim` opaque over all of it."""
+"""A blur of the hole in the plate, and the ramp that makes `MeshCel.with_rim` opaque over all of it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,7 +44,7 @@ class Figure:
     """Of its cel."""
     keyframe: int
     lattice: Lattice
-    cel: Cel
+    cel: MeshCel
     source: Bitmap
     """The filmed figure, RGB."""
     masks: Bitmap
@@ -66,7 +66,7 @@ class Figure:
 
 def find_figures(
     footage: Footage, number: int, keyframe: int, painting: Bitmap, cutout: Cutout
-) -> Iterator[tuple[Figure, Cel]]:
+) -> Iterator[tuple[Figure, MeshCel]]:
     """Yield the figures in the painting of a frame, each with its cel at the painting's resolution."""
     size = footage.size
     small = resize_image(painting, size)
@@ -105,9 +105,9 @@ def _enlarge_mask(mask: Mask, shape: tuple[int, ...]) -> Bitmap:
     return np.asarray(cv.convertScaleAbs(ramp(soft, *_EDGE), alpha=255))
 
 
-def _make_cel(painting: Bitmap, alpha: Bitmap, lattice: Lattice, box: Points, size: Size) -> Cel:
+def _make_cel(painting: Bitmap, alpha: Bitmap, lattice: Lattice, box: Points, size: Size) -> MeshCel:
     faded = _fade_out(_crop(alpha, box, size), size)
-    return Cel(_crop(painting, box, size), faded, lattice.rest, lattice.triangles)
+    return MeshCel(_crop(painting, box, size), faded, lattice.rest, lattice.triangles)
 
 
 def _crop(image: Bitmap, box: Points, size: Size) -> Texture:

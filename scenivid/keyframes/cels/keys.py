@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from scenivid.keyframe_rendering.cels.mesh import Cel
+from scenivid.keyframe_rendering.cels.mesh import MeshCel
 from scenivid.keyframes.cels.captions import cover_captions
 from scenivid.keyframes.cels.cutout import Cutout, cut_figures, cut_out
 from scenivid.keyframes.cels.figures import Figure, find_figures
@@ -40,7 +40,7 @@ class Keys:
         footage: Footage,
         frames: Sequence[int],
         load: Callable[[int], ExamplePair],
-        save_cel: Callable[[int, Cel], None],
+        save_cel: Callable[[int, MeshCel], None],
     ) -> None:
         """`save_cel` receives each cel once, with its number."""
         self.frames = list(frames)
