@@ -10,7 +10,6 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import cv
 from scenivid.motion.camera import Homography, in_pixels
 from scenivid.motion.fixed_edges import Mask
@@ -19,8 +18,6 @@ from scenivid.stages.frame import Frame
 
 _Drawing = tuple[Clip | StoredClip, Homography]
 """A drawing, and the homography from a held frame to it."""
-_OVERLAY_MARGIN = 2
-"""How far the lines that a style draws around an overlay reach, in pixels of its matte."""
 _STRIP_MARGIN = 1.2
 """Factor by which uncovered strips are widened, since perspective can bow an edge outwards."""
 
@@ -44,10 +41,9 @@ def _find_fixed(frame: Frame, view: Homography) -> Mask | None:
     assert frame.choice
     edges = frame.choice.fixed_edges
     overlays = frame.own_overlays
-    if overlays is None or not overlays.fixed.any():
+    if overlays is None or (fixed := overlays.surround_fixed()) is None:
         return edges
-    height, width = overlays.fixed.shape
-    fixed = cv.dilate(overlays.fixed, square_kernel(_OVERLAY_MARGIN))
+    height, width = fixed.shape
     fixed = cv.max(fixed, _warp_region(fixed[None], view, slice(0, height), slice(0, width))[0])
     return np.asarray(fixed if edges is None else cv.max(fixed, cv.resize(edges, (width, height))))
 

@@ -58,8 +58,6 @@ _INTACT = (0.8, 0.4)
 """Slope of the flow over which it changes from a tear to a deformation."""
 _TEAR_REACH = 6
 """Distance around a tear in which the flow is replaced."""
-_OVERLAY_MARGIN = 3
-"""How far the lines that a style draws around an overlay reach, in pixels of its matte."""
 _CHANGE_WINDOW = (5, 5)
 """About an eye, in pixels of the flow."""
 _REPEAT_NOISE = 0.15
@@ -144,9 +142,9 @@ def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) 
 def _find_fixed(frame: Frame, back: Plane) -> Plane | None:
     """Where the earlier drawing isn't warped: on overlays, and where the flow would put their copies."""
     overlays = frame.own_overlays
-    if overlays is None or not overlays.fixed.any():
+    if overlays is None or (surrounded := overlays.surround_fixed()) is None:
         return None
-    fixed = cv.dilate(overlays.fixed, square_kernel(_OVERLAY_MARGIN)) / np.float32(255)
+    fixed = np.divide(surrounded, 255, dtype=np.float32)
     return mean3(np.maximum(fixed, FlowSampler(back, fixed.shape).linear(fixed)))
 
 

@@ -65,6 +65,8 @@ _NOISE = 4
 """Root mean square of the change up to which a group has stayed in place."""
 _MOVES = 0.6
 """A group moves with the scene if the flow leaves less than this share of its change."""
+_OUTLINES = square_kernel(3)
+"""How far the lines that a style draws around an overlay reach."""
 
 _Window = tuple[slice, slice]
 
@@ -76,6 +78,10 @@ class Overlays:
     opacity: Grey
     fixed: Grey
     """The same without those that move with the scene, such as a sign."""
+
+    def surround_fixed(self) -> Grey | None:
+        """`fixed` with the lines that a style draws around it; None if it is empty."""
+        return cv.dilate(self.fixed, _OUTLINES) if self.fixed.any() else None
 
 
 @dataclass(frozen=True, eq=False)
