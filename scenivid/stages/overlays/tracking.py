@@ -108,11 +108,12 @@ class _Origin:
 
     @classmethod
     def of(cls, luma: Grey, before: Grey, flow: Plane | None, window: _Window, strokes: Plane) -> _Origin:
-        """`strokes` weighs the pixels of the window."""
+        """`strokes` weighs the pixels of the window. Sharp ones decide, since a matte includes footage."""
+        weights = strokes * np.square(sobel_magnitude(luma[window].astype(np.float32)))
 
         def measure_change(origin: _Origin) -> float:
             change = cv.absdiff(luma[window], origin.fetch(before)).astype(np.float32)
-            return math.sqrt(_mean(change * change, strokes))
+            return math.sqrt(_mean(change * change, weights))
 
         still = cls(window)
         if flow is None or (if_still := measure_change(still)) < _NOISE:
