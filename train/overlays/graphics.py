@@ -69,7 +69,7 @@ def _draw_caption(
 ) -> None:
     size = log_uniform(rng, *_SIZES_PX[rng.choice(len(_SIZES_PX), p=_SIZE_SHARES)])
     degrees = rng.normal(0, 8) if rng.random() < 0.15 else 0.0
-    stretch = rng.uniform(0.8, 1.6) if rng.random() < 0.35 else 1.0
+    stretch = rng.uniform(0.8, 1.9) if rng.random() < 0.35 else 1.0
     scale = size / EM_PX * np.array([stretch, 1])
     phrases = [
         _pick_phrase(rng, long=size < 24) for _ in range(rng.choice((1, 1, 2, 2, 3)) if size < 60 else 1)
@@ -106,10 +106,19 @@ def _draw_caption(
         canvas.cover(outline, _pick_contrasting(colour, rng))
     elif style == "shadow":
         _cast_shadow(canvas, letters, size, rng)
-    canvas.cover(letters, _vary(colour, rng))
+    paint = _vary(colour, rng)
+    if rng.random() < 0.3:  # motion compensation also carries the footage into the letters
+        paint = (paint + np.float32(rng.uniform(0.1, 0.5)) * _find_detail(canvas.rgb, rng)).clip(0, 1)
+    canvas.cover(letters, paint)
     if rng.random() < 0.08:
         beside = np.array([rng.choice((-1, 1)) * (scale[0] * phrases[0].shape[1] / 2 + 0.8 * size), 0])
         _draw_emoji(canvas, centres[0] + rotate(beside, degrees), rng, 1.2 * size)
+
+
+def _find_detail(rgb: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """The fine detail of an image, with blotches of noise."""
+    noise = cv2.resize(rng.standard_normal((HEIGHT // 3, WIDTH // 3, 3), np.float32), (WIDTH, HEIGHT))
+    return rgb - blur(rgb, 3) + np.float32(0.25) * noise
 
 
 def _draw_logo(canvas: Canvas, centre: np.ndarray, rng: np.random.Generator) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import colorsys
 from collections.abc import Sequence
 from fractions import Fraction
 from functools import cache
@@ -89,6 +90,8 @@ def compose_batch(
     """Images, uint8 [N, HEIGHT, WIDTH, 3], and the `label` and `importance` of each."""
     canvases = [_compose(photographs.crop(view, rng), rng) for view in views]
     strip = cv2.convertScaleAbs(np.vstack([one.rgb for one in canvases]).clip(0, 1), alpha=255)
+    if rng.random() < 0.4:  # an edit that was uploaded again
+        strip = _soften_chroma(_compress(strip, rng), rng.uniform(0.3, 1.2))
     images = _compress(strip, rng).reshape(-1, HEIGHT, WIDTH, 3)
     return images, np.stack([one.label for one in canvases]), np.stack([one.importance for one in canvases])
 
@@ -102,7 +105,9 @@ def _compose(photograph: np.ndarray, rng: np.random.Generator) -> Canvas:
         distractors = _draw_bars, _draw_grid, _draw_lights, _draw_panel
         distractors[rng.choice(4, p=(0.37, 0.25, 0.26, 0.12))](canvas, rng)
     letter_colour = None
-    if rng.random() < 0.2:
+    if rng.random() < 0.2:  # vivid letters without an outline, which resemble a filmed sign
+        letter_colour = np.array(colorsys.hsv_to_rgb(rng.random(), *rng.uniform((0.7, 0.9), 1)))
+    elif rng.random() < 0.28:
         letter_colour = pick_colour(rng, white=0.25, black=0)
         _camouflage(canvas, letter_colour, rng)
     for _ in range(rng.choice(3, p=(0.28, 0.62, 0.1))):
@@ -197,6 +202,12 @@ def _draw_panel(canvas: Canvas, rng: np.random.Generator) -> None:
     radii = np.array([log_uniform(rng, 8, 400), log_uniform(rng, 8, 200)])
     shape = draw_plate(rng.random(2) * (WIDTH, HEIGHT), radii, radii * rng.integers(2))
     canvas.paint(blur(shape, rng.uniform(0.3, 1.2)), pick_colour(rng, black=0.3))
+
+
+def _soften_chroma(rgb: np.ndarray, sigma: float) -> np.ndarray:
+    planes = cv2.cvtColor(rgb, cv2.COLOR_RGB2YCrCb)
+    planes[..., 1:] = blur(planes, sigma)[..., 1:]
+    return cv2.cvtColor(planes, cv2.COLOR_YCrCb2RGB)
 
 
 def _compress(rgb: np.ndarray, rng: np.random.Generator) -> np.ndarray:

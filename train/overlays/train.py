@@ -35,7 +35,7 @@ from scenivid.training.run.program import Stateful, constant_then_linear
 class Recipe:
     """Settings of the matte's training."""
 
-    run: RunSettings = RunSettings(steps=15_800, checkpoint_minutes=2, log_every=200, tensorboard=False)
+    run: RunSettings = RunSettings(steps=84_000, checkpoint_minutes=2, log_every=200, tensorboard=False)
     widths: tuple[int, ...] = (16, 16, 24, 48, 64)
     """Channels at strides 2 to 32. OpenVINO computes them in blocks of 8."""
     batch: int = 8
