@@ -25,6 +25,7 @@ from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
 from scenivid.styles.zoo import entries
 from scenivid.ui.storage import UPLOAD
+from scenivid.video.reading.settings import ReadSettings
 
 FORMATS: Mapping[str, tuple[str, str | None]] = {
     "mp4": (".mp4", None),
@@ -253,6 +254,11 @@ class Choices(_StyleOptions):
     ) -> StylizeSettings:
         """As `job_settings`, without the time range and the size, which a preview chooses itself."""
         return replace(self.job_settings(device, files, source), start=None, duration=None, size=None)
+
+    def resolve_reading(self, source: Path) -> ReadSettings:
+        """As `job_settings`, for reading `source` alone, which needs no style and no uploads."""
+        choices = Choices(style="none", on_error=self.on_error, tone_map=self.tone_map, order=self.order)
+        return choices.job_settings(source=source).reading
 
 
 def _styles_version() -> tuple[object, ...]:

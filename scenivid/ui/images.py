@@ -18,6 +18,7 @@ from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at, wi
 from scenivid.video.colour_conversion import Lut
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
+from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.seek import seek_frame
 from scenivid.video.tonemap import as_sdr
 
@@ -35,7 +36,7 @@ def poster(path: Path) -> bytes:
 def small_frame(path: Path, at: float, tone_map: str | None = None, order: str = "auto") -> Clip:
     """Read the frame at `at` seconds at the size of a poster, with square pixels."""
     info = cached_probe(path)
-    source = SourceFile.from_info("", path, info, order)
+    source = SourceFile.from_info("", path, info, ReadSettings(order=order))
     return square_pixels(read_frame(source, at, _POSTER_LONG_SIDE, tone_map), info.sample_aspect)
 
 

@@ -136,11 +136,6 @@ class UiService:
         options = asdict(replace(choices, start=None, duration=None, format=None, size=None))
         return {"source": source.path, "at": at, "choices": options, "device": self.device, "files": files}
 
-    def find_source(self, user: str, name: str, choices: Choices) -> SourceFile:
-        """As `Sources.find`, with the images of a sequence in the order in which a job reads them."""
-        source = self.sources.find(user, name)
-        return replace(source, order=choices.settings().order) if source.path.is_dir() else source
-
     def keyframe_files(self, user: str, choices: Choices) -> tuple[Path, ...]:
         """Return the files of the painted keyframes.
 
@@ -201,7 +196,8 @@ class UiService:
             "source": source.path, "start": choices.start, "duration": choices.duration, **fields,
             "images": dict(zip(choices.keyframe_uploads, self.keyframe_files(user, choices), strict=True)),
             "device": self.device, "home": self.storage.home, "user": user, "painted": choices.painted,
-            "tone_map": choices.tone_map or "auto", "order": choices.order,
+            "tone_map": source.reading.tone_map, "order": source.reading.order,
+            "fps": source.reading.rate_hz and str(source.reading.rate_hz),
         }  # fmt: skip
         key = new_id()  # an earlier result isn't reused, because its uploads may have been deleted
         return self.tasks.submit(user, kind, key, self.storage.previews(user), values)

@@ -13,7 +13,7 @@ from typing import Any
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.stages.analyse.cuts import CutDetector
-from scenivid.ui.choices import exact_time
+from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, probe, scan_video
@@ -28,6 +28,7 @@ CUT_HISTORY = 6
 """Frames before the range that the cut detector sees, since it compares each frame with the last few."""
 _HEIF_SUFFIXES = (".heic", ".heif", ".avif")
 """Suffixes of images that are decoded as one-frame videos."""
+_DEFAULT_READING = ReadSettings()
 
 
 @dataclass(frozen=True)
@@ -48,22 +49,26 @@ class SourceFile:
     still: bool
     """Whether it is a single image."""
     hdr: bool = False
-    order: str = "auto"
-    """That of a request, in which an image sequence is read."""
+    reading: ReadSettings = _DEFAULT_READING
+    """How the job of a request would read it."""
 
     @classmethod
-    def from_info(cls, name: str, path: Path, info: VideoInfo, order: str = "auto") -> SourceFile:
+    def from_info(
+        cls, name: str, path: Path, info: VideoInfo, reading: ReadSettings = _DEFAULT_READING
+    ) -> SourceFile:
         photograph = info.frames == 1 and path.suffix.lower() in _HEIF_SUFFIXES
         still = path.is_file() and (len(info.names) == 1 or photograph)
         duration = None if still or info.duration is None else float(info.duration)
         size, rate_hz = (info.width, info.height), float(info.rate_hz)
-        return cls(name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, order)
+        return cls(
+            name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, reading
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Serialize for the API, without the server's path."""
         values = asdict(self)
-        del values["path"], values["order"]
-        return values | {"poster": 0.0 if self.still else poster_at(self.path)}
+        del values["path"], values["reading"]
+        return values | {"poster": 0.0 if self.still else poster_at(self.path, self.reading)}
 
 
 @dataclass(frozen=True)
@@ -74,20 +79,22 @@ class Sources:
     folders: tuple[Path, ...] = ()
     """Files below these may be named by their path."""
 
-    def find(self, user: str, name: str, order: str = "auto") -> SourceFile:
-        """Find and probe a source.
+    def find(self, user: str, name: str, choices: Choices | None = None) -> SourceFile:
+        """Find and probe a source; with `choices`, it is read as their job would read it.
 
         Raises:
             InputError: it doesn't exist, is outside the folders, or is neither a video nor an image.
+            ConfigError: config.toml or an environment variable is invalid.
         """
         path = self.uploaded(user, name) if name.startswith(UPLOAD) else self._resolve_path(name)
-        try:
-            info = cached_probe(path)
+        reading = _DEFAULT_READING if choices is None else choices.resolve_reading(path)
+        try:  # only a frame rate changes the description
+            info = cached_probe(path, reading) if reading.rate_hz else cached_probe(path)
         except FileNotFoundError as exc:
             raise InputError(f"{path.name} no longer exists") from exc
         except InputError as exc:
             raise InputError(str(exc).replace(f"{path}", path.name)) from exc
-        return SourceFile.from_info(name, path, info, order)
+        return SourceFile.from_info(name, path, info, reading)
 
     def begin_upload(self, user: str, name: str) -> tuple[str, Path]:
         """Return a new upload's name and the partial file to write; call `finish_upload` afterwards."""
@@ -158,10 +165,10 @@ _cached_scan = cached_by_file(scan_video, 8)
 
 
 @cached_by_file
-def poster_at(path: Path) -> float:
+def poster_at(path: Path, reading: ReadSettings = _DEFAULT_READING) -> float:
     """Return the time in seconds of a frame that is not blank, which is the default for previews."""
     try:
-        return float(poster_time(path))
+        return float(poster_time(path, reading))
     except InputError:  # reported when the frame itself is requested
         return 0.0
 
@@ -176,8 +183,8 @@ def with_tone_map(info: VideoInfo, tone_map: str | None) -> VideoInfo:
 def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:
     """Open a reader at `start`, reusing the file's cached frame times."""
     if scan := _cached_scan(source.path):
-        return open_scanned(scan, start)
-    return open_video(source.path, start=start, how=ReadSettings(order=source.order))
+        return open_scanned(scan, start, settings=source.reading)
+    return open_video(source.path, start=start, how=source.reading)
 
 
 def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
@@ -199,7 +206,7 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
         raise ConfigError(f"end must be after start, by at most {MAX_CUT_SEARCH_S:g} seconds")
     if source.still or (source.duration is not None and start >= source.duration):
         return []
-    searched = _searched_ranges(source.path).setdefault(source.order, {})
+    searched = _searched_ranges(source.path).setdefault(source.reading, {})
     for (first, last), cuts in searched.copy().items():  # other threads add to it
         if first <= start and end <= last:
             return [time for time in cuts if start < time <= end]
@@ -207,8 +214,8 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
 
 
 @cached_by_file
-def _searched_ranges(path: Path) -> dict[str, dict[tuple[float, float], list[float]]]:
-    """For each order, the cuts in each range of a file that has been searched; the caller fills it."""
+def _searched_ranges(path: Path) -> dict[ReadSettings, dict[tuple[float, float], list[float]]]:
+    """For each way of reading a file, the cuts in each range that has been searched; the caller fills it."""
     return {}
 
 

@@ -409,7 +409,7 @@ def _time_of(frame: Clip, source: SourceFile) -> Fraction:
 
 def _frame_key(source: SourceFile, at: float, long_side: int) -> Hashable:
     stat = source.path.stat()
-    return source.path, stat.st_mtime_ns, stat.st_size, source.order, round(at, 3), long_side
+    return source.path, stat.st_mtime_ns, stat.st_size, source.reading, round(at, 3), long_side
 
 
 def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:

@@ -3,6 +3,7 @@
 import io
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 from PIL import Image
@@ -23,6 +24,21 @@ BLACK_LUT = "LUT_3D_SIZE 2\n" + "0 0 0\n" * 8
 def configure(text):
     config_file().parent.mkdir(parents=True, exist_ok=True)
     config_file().write_text(text)
+
+
+def interlaced_clip(path):
+    """A bar that moves between the two fields of each frame."""
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("libx264", rate=25, width=128, height=64, options={"x264-params": "tff=1"})
+        for index in range(6):
+            pixels = np.zeros((64, 128, 3), np.uint8)
+            for field in range(2):
+                left = 8 * (2 * index + field)
+                pixels[field::2, left : left + 24] = 255
+            frame = av.VideoFrame.from_ndarray(pixels, "rgb24")
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode())
+    return path
 
 
 def test_a_preview_has_every_setting_of_its_job(clip, monkeypatch, capsys):
@@ -53,6 +69,31 @@ def test_previews_apply_a_configured_lut_without_a_restart(client, tmp_path):
     values = {"source": video, "at": 0, "seconds": 1, "device": "cpu", "choices": {"style": "none"}}
     render_preview(values | {"folder": tmp_path}, Meter(lambda state: None))
     assert brightest(Path(frame_file(tmp_path, "with", 0)).read_bytes()) == 0
+
+
+def test_stills_and_the_timeline_follow_a_configured_frame_rate(client, tmp_path):
+    (folder := tmp_path / "named" / "frames").mkdir(parents=True)
+    for number in range(10):
+        Image.new("RGB", (64, 48), (20 * number,) * 3).save(folder / f"{number}.png")
+    configure("fps = 5")
+    source = client.get("/api/sources", params={"source": "frames"}).json()
+    assert (source["rate_hz"], source["duration"]) == (5, 2)
+    still = client.post("/api/stills", json={"source": "frames", "style": "none", "at": 1})
+    frame = client.get("/api/frames", params={"source": "frames", "at": 1})
+    for answer in still, frame:
+        np.testing.assert_allclose(Image.open(io.BytesIO(answer.content)), 100, atol=2)
+
+
+def test_stills_follow_the_configured_deinterlacing(client, tmp_path):
+    def measure_combing():
+        still = client.post("/api/stills", json=body).content
+        rows = np.asarray(Image.open(io.BytesIO(still)), np.float32)
+        return np.abs(np.diff(rows, 2, axis=0)).mean()
+
+    body = {"source": upload(client, interlaced_clip(tmp_path / "a.mp4")), "style": "none", "at": 0.1}
+    deinterlaced = measure_combing()
+    configure('deinterlace = "off"')
+    assert measure_combing() > 2 * deinterlaced
 
 
 def test_the_styles_tell_the_page_what_is_configured(client):

@@ -39,7 +39,8 @@ def test_it_reaches_the_command_line():
 def test_stills_are_cached_for_each_order(frames, tmp_path):
     stills, sources = StillRenderer("cpu"), Sources(Storage(tmp_path / "home"), (tmp_path,))
     for order, level in FIRST.items():
-        still = stills.still("me", sources.find("me", "in", order), 0, Choices(style="none", order=order))
+        choices = Choices(style="none", order=order)
+        still = stills.still("me", sources.find("me", "in", choices), 0, choices)
         np.testing.assert_allclose(Image.open(io.BytesIO(still.after)), level, atol=3)
 
 

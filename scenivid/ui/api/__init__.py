@@ -19,6 +19,7 @@ from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.round_trip import add_round_trip
 from scenivid.ui.api.saved_styles import add_saved_styles
 from scenivid.ui.api.uploads import add_uploads
+from scenivid.ui.choices import Choices
 from scenivid.ui.disk import free_space, usage
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.service import UiService, split_request, style_cards
@@ -37,7 +38,7 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
 
     @router.get("/sources", summary="Get the properties of a source: ?source=upload:… or a path")
     def describe(user: User, source: str) -> dict[str, Any]:
-        return service.sources.find(user, source).as_json()
+        return service.sources.find(user, source, Choices()).as_json()
 
     @router.get("/here", summary="Get the configuration of this server")
     def configuration(request: Request, user: User) -> dict[str, Any]:

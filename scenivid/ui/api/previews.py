@@ -63,7 +63,7 @@ def _start_task(
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
     fields, choices = split_request(body, ("source", "at", "watched"))
     at = parse_time(fields.get("at", 0))
-    source = service.find_source(user, fields["source"], choices)
+    source = service.sources.find(user, fields["source"], choices)
     return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
 
 
@@ -89,8 +89,12 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     async def still(user: User, body: JsonBody) -> Response:
         fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
-        source = await run_in_threadpool(service.find_source, user, fields["source"], choices)
-        at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(poster_at, source.path)
+        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices)
+        at = (
+            parse_time(fields["at"])
+            if "at" in fields
+            else await run_in_threadpool(poster_at, source.path, source.reading)
+        )
         files = await run_in_threadpool(service.files, user, choices)
         sizes = {name: bool(fields.get(name)) for name in _SIZES}
         wait_s = min(parse_time(fields.get("wait", LEAD_IN_WAIT_S), "wait"), LEAD_IN_WAIT_S)
@@ -124,7 +128,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"
     )
     def cuts(source: str, start: float, end: float, user: User) -> dict[str, list[float]]:
-        file = service.sources.find(user, source)
+        file = service.sources.find(user, source, Choices())
         return {"cuts": cuts_between(file, parse_time(start), parse_time(end))}
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
@@ -175,7 +179,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
         fields, choices = split_request(body, ("source", "at"))
-        source = service.find_source(user, fields["source"], choices)
+        source = service.sources.find(user, fields["source"], choices)
         return service.stills.faces(
             source, parse_time(fields.get("at", 0)), choices, service.files(user, choices)
         )
@@ -187,7 +191,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def list_cast(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "point"))
-        source = service.find_source(user, fields["source"], choices)
+        source = service.sources.find(user, fields["source"], choices)
         if fields.get("point") is not None:
             choices = add_point(choices, fields["point"])
         return {"people": service.stills.cast(source, choices, service.files(user, choices))}
@@ -197,9 +201,10 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def export_frame(source: str, user: User, at: float = 0.0, options: str | None = None) -> Response:
         choices = Choices() if options is None else Choices.from_json(json_object(options, "options"))
-        file = service.find_source(user, source, choices)
-        path = file.path
-        image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings(order=file.order))
+        file = service.sources.find(user, source, choices)
+        path, reading = file.path, file.reading
+        settings = StylizeSettings(deinterlace=reading.deinterlace, fps=reading.rate_hz, order=reading.order)
+        image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), settings)
         if options is not None:
             stylized = service.stills.lossless(file, at, choices, service.files(user, choices))
             image = replace(image, image=resize_image(interleave(stylized.array[0]), image.image.shape[:2]))

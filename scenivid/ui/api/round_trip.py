@@ -38,7 +38,7 @@ def add_round_trip(router: APIRouter, service: UiService) -> None:
     )
     def sheets(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "count"))
-        source = service.sources.find(user, fields["source"])
+        source = service.sources.find(user, fields["source"], choices)
         count = fields.get("count")
         if count is not None and not (type(count) is int and 1 <= count <= MAX_SUGGESTED):
             raise ConfigError(f"count must be an integer from 1 to {MAX_SUGGESTED}, got {count!r}")
@@ -54,7 +54,7 @@ def add_round_trip(router: APIRouter, service: UiService) -> None:
     )
     def locate(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "likely", "saved"))
-        source = service.sources.find(user, fields["source"])
+        source = service.sources.find(user, fields["source"], choices)
         if not choices.painted:
             raise ConfigError("painted must be a list of uploads")
         times = {name: _parse_times(fields.get(name, []), name) for name in ("likely", "saved")}

@@ -42,7 +42,7 @@ def add_saved_styles(router: APIRouter, service: UiService) -> None:
     async def save(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source", "at", "name"))
         at = parse_time(fields.get("at", 0))
-        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices.order)
+        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices)
         choices = replace(choices, mask=None, quality=None)  # these are not part of a style
         files = await run_in_threadpool(service.files, user, choices)
         still = await asyncio.wrap_future(

@@ -87,6 +87,7 @@ def _settings(values: Mapping[str, Any]) -> StylizeSettings:
         duration=duration,
         tone_map=values["tone_map"],
         order=values["order"],
+        fps=values["fps"] and Fraction(values["fps"]),
     )
 
 
