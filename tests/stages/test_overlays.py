@@ -78,6 +78,16 @@ def test_a_face_is_uncovered_by_a_certain_caption_but_not_by_its_teeth():
     assert min(one[letters()].min() for one in caption) == 1
 
 
+def test_a_drawn_face_that_passes_for_an_emoji_stays_drawn_beside_a_kept_caption():
+    head = cv2.circle(np.zeros(SIZE, np.uint8), (160, 48), 24, 1, -1) > 0
+    faces = np.float32(head[::4, ::4])
+    faces[:8, :28] = 1  # a larger face, which nothing covers
+    shots = [(scenery(), head | letters(), 0.995)] * 3
+    assert follow(shots, flow=None)[-1][head].min() == 1
+    for shown in follow(shots, flow=None, faces=faces):
+        assert shown[head].max() == 0 and shown[letters()].min() == 1
+
+
 @pytest.mark.parametrize("moves", [False, True])
 def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
     before, now = letters(left=60), letters(left=60 - 3 * moves)

@@ -20,6 +20,7 @@ import numpy as np
 from scenivid.imaging.filters import box_blur, sobel_magnitude, square_kernel, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
+from scenivid.imaging.resampling import resize
 from scenivid.motion.sampler import displace
 
 _FULL = 255
@@ -47,7 +48,8 @@ _OPAQUE_ON_FACE = (0.5, 0.8)
 _HOLE = square_kernel(2)
 """Gaps of up to this size between opaque pixels are kept too."""
 _ON_FACE = 0.5
-"""Share of a group that makes it a feature of that face, unless it is certain."""
+"""Share of a group that makes it a feature of that face, unless it is certain. If it also covers this share
+of the face, it is the face itself, however certain it is."""
 _SAME_LUMA = (40, 20)
 _SAME_EDGES = (0.55, 0.35)
 """The difference in luma, and the relative one of the edges nearby, over which a pixel is unchanged."""
@@ -155,12 +157,15 @@ def track_overlays(
         if not (_is_distinct(seen) or remembered[window].any()):
             continue
         strokes = np.asarray(held[window] * group / _FULL, np.float32)
+        on_face = np.zeros_like(seen) if faces is None else _sample_window(faces, window, luma.shape)
+        is_feature = _mean(on_face, strokes) > _ON_FACE
+        if faces is not None and is_feature and _covers_face(strokes, window, luma.shape, faces):
+            continue
         origin, earlier = _Origin(window), None
         if before is not None:
             origin = _Origin.of(luma, before.luma, flow, window, strokes)
             earlier = _recall_opacity(before, luma, origin, strokes)
-        on_face = np.zeros_like(seen) if faces is None else _sample_window(faces, window, luma.shape)
-        share = _decide(seen, strokes, on_face, earlier, origin.moves)
+        share = _decide(seen, strokes, is_feature, earlier, origin.moves)
         cover = np.minimum(ramp(strokes, *_OPAQUE), np.maximum(1 - on_face, ramp(strokes, *_OPAQUE_ON_FACE)))
         shown = to_uint8(
             cv.dilate(cv.morphologyEx(cover, cv2.MORPH_CLOSE, _HOLE), square_kernel(1)), share * _FULL
@@ -210,9 +215,17 @@ def _recall_opacity(before: OverlayTrack, luma: Grey, origin: _Origin, strokes: 
     return 0.0 if unchanged.sum() > _FAMILIAR * strokes.sum() else None
 
 
-def _decide(seen: Plane, held: Plane, on_face: Plane, earlier: float | None, moves: bool) -> float:
+def _covers_face(strokes: Plane, window: _Window, size: tuple[int, ...], faces: Plane) -> bool:
+    """Whether a group covers most of one of the faces. `size` is the frame's height and width."""
+    whole = np.zeros(size, np.float32)
+    whole[window] = strokes
+    covered = resize(whole, faces.shape)
+    count, labels = cv.connectedComponents((faces > 0.5).view(np.uint8))
+    return any(covered[labels == label].mean() > _ON_FACE for label in range(1, count))
+
+
+def _decide(seen: Plane, held: Plane, is_feature: bool, earlier: float | None, moves: bool) -> float:
     """The opacity of a group, given the `earlier` one if the previous frame showed the same strokes."""
-    is_feature = _mean(on_face, held) > _ON_FACE
     if earlier:
         is_accepted = _measure_strokes(held) >= _DROPPED
     elif moves and (is_feature or earlier is not None):  # a part of that face, or a sign that would alternate
