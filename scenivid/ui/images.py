@@ -14,7 +14,7 @@ from PIL import Image
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.ui.choices import exact_time
-from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at, with_tone_map
+from scenivid.ui.sources import SourceFile, cached_probe, open_at, with_tone_map
 from scenivid.video.colour_conversion import Lut
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
@@ -29,8 +29,8 @@ _POSTER_LONG_SIDE = 640
 
 def poster(path: Path) -> bytes:
     """Return a small JPEG of an image, or of a video frame that is not blank."""
-    is_image = SourceFile.from_info("", path, cached_probe(path)).still
-    return encode_jpeg(small_frame(path, 0.0 if is_image else poster_at(path)), quality=85)
+    at = SourceFile.from_info("", path, cached_probe(path)).find_poster_time()
+    return encode_jpeg(small_frame(path, at), quality=85)
 
 
 def small_frame(path: Path, at: float, tone_map: str | None = None, order: str = "auto") -> Clip:

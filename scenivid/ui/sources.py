@@ -64,11 +64,15 @@ class SourceFile:
             name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, reading
         )
 
+    def find_poster_time(self) -> float:
+        """As `poster_at`, and 0 for an image."""
+        return 0.0 if self.still else poster_at(self.path, self.reading)
+
     def as_json(self) -> dict[str, Any]:
         """Serialize for the API, without the server's path."""
         values = asdict(self)
         del values["path"], values["reading"]
-        return values | {"poster": 0.0 if self.still else poster_at(self.path, self.reading)}
+        return values | {"poster": self.find_poster_time()}
 
 
 @dataclass(frozen=True)

@@ -41,7 +41,7 @@ from scenivid.ui.api.messages import (
 from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.service import UiService, split_request
-from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between, poster_at
+from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders
 from scenivid.ui.work.background import BackgroundTask
@@ -90,11 +90,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     async def still(user: User, body: JsonBody) -> Response:
         fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
         source = await run_in_threadpool(service.sources.find, user, fields["source"], choices)
-        at = (
-            parse_time(fields["at"])
-            if "at" in fields
-            else await run_in_threadpool(poster_at, source.path, source.reading)
-        )
+        at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(source.find_poster_time)
         files = await run_in_threadpool(service.files, user, choices)
         sizes = {name: bool(fields.get(name)) for name in _SIZES}
         wait_s = min(parse_time(fields.get("wait", LEAD_IN_WAIT_S), "wait"), LEAD_IN_WAIT_S)
