@@ -38,7 +38,7 @@ from cast_recording import DrawnFace, crop, read_frames, record, render, skin_le
 from programs import HERE, stylize
 
 from scenivid.effects.layers import face_models
-from scenivid.engine.face_paths import FaceSearch
+from scenivid.engine.people.face_paths import FaceSearch
 from scenivid.perception.faces.appearance import CUES
 from scenivid.perception.people_parser import people_parser
 from scenivid.video.reading.settings import ReadSettings

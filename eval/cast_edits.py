@@ -17,8 +17,8 @@ from cast_recording import DrawnFace, Recording, crop, read_frames, render, skin
 from programs import HERE
 
 import scenivid
-from scenivid.engine.face_paths import FacePlace, FaceSearch
-from scenivid.engine.surveyor import Surveyor
+from scenivid.engine.people.face_paths import FacePlace, FaceSearch
+from scenivid.engine.people.surveyor import Surveyor
 from scenivid.video.reading.settings import ReadSettings
 
 SETS = {

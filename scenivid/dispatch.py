@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from scenivid.engine.model_cache import ModelCache, default_cache
+from scenivid.engine.resume.journal import has_unfinished_parts
 from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
-from scenivid.engine.segments.journal import has_unfinished_parts
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer

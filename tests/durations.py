@@ -23,7 +23,7 @@ SLOW_SECONDS = 0.6
 END_TO_END = "tests/end_to_end/"
 ALWAYS_QUICK = (
     "tests/effects/test_drawing_wiring.py",
-    "tests/engine/segments/test_resume.py",
+    "tests/engine/resume/test_resume.py",
     "tests/project/test_release_snapshots.py::test_no_option_name_parameter_or_route_has_gone",
     "tests/stages/test_deflicker.py",
     "tests/stages/test_gpu_memory.py::test_raft_stays_within_the_limits_of_cudnn_on_square_frames",

@@ -28,7 +28,7 @@ SMALL = LiteParams((8, 8, 8), (0, 0), (1,), (0, 0), head=8)
 SHORT_PIECES = """
 import time
 from scenivid.engine import session
-from scenivid.engine.segments.journal import Journal
+from scenivid.engine.resume.journal import Journal
 from scenivid.stages.shots import SegmentLengths
 
 session.segment_lengths = lambda rate: SegmentLengths({frames})

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from scenivid.aliases import ALIASES, load
-from scenivid.engine.segments import states
+from scenivid.engine.resume import states
 
 PACKAGE = Path(__file__).parents[1] / "scenivid"
 DOCUMENTED = {

@@ -25,10 +25,10 @@ from scenivid.batch.sources import SkippedPath, find_sources, keep_separate_imag
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.default_style import resolve_default, with_default
-from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.segments import upgrade
-from scenivid.engine.segments.journal import interrupted_fingerprint
+from scenivid.engine.resume import upgrade
+from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.resume.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks

@@ -13,8 +13,8 @@ import os
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest
-from scenivid.engine.segments import upgrade
+from scenivid.engine.resume import upgrade
+from scenivid.engine.resume.fingerprint import Fingerprint, list_images, stat_digest
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
 

@@ -16,7 +16,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.engine.face_point import parse_character
+from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.settings import StylizeSettings
 
 IGNORED = "scenivid.ignored"

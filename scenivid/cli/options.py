@@ -20,7 +20,7 @@ from scenivid.cli.parameters import (
     NonEmptyPath,
     Seconds,
 )
-from scenivid.engine.face_point import parse_character
+from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form

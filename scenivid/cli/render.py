@@ -205,7 +205,7 @@ def with_forecast(
 
 def _resume_hint(output: Path, resume: bool) -> str:
     """Describe what remains if the run is stopped now, and how to resume it."""
-    from scenivid.engine.segments.journal import count_finished_frames
+    from scenivid.engine.resume.journal import count_finished_frames
 
     if str(output) == "-":
         return NOTHING_LEFT

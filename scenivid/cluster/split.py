@@ -3,7 +3,7 @@
 A part is a run of consecutive segments that one worker stylizes. One task scans the video for the cuts where
 parts can begin, one task for each part stylizes it, and a last task joins the parts.
 
-The work folder is that of a single run (`engine.segments.journal`), plus a subfolder for each part but the
+The work folder is that of a single run (`engine.resume.journal`), plus a subfolder for each part but the
 first, and `plan.json`, which lists where the parts begin. So any pool can resume, part by part, what another
 pool or a single run has left.
 """
@@ -21,11 +21,11 @@ from typing import Any
 
 from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerContext, WorkerPool
 from scenivid.effects.outcomes import Outcomes
-from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.observer import setup_observer
+from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.journal import SCAN_FOLDER, Boundary, Journal, open_journal, read_journal
 from scenivid.engine.run import Report, fingerprint_of, make_report, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
-from scenivid.engine.segments.journal import SCAN_FOLDER, Boundary, Journal, open_journal, read_journal
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError

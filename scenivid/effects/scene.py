@@ -153,7 +153,7 @@ class StatefulLayer(Layer, Protocol):
     """A layer that carries something from one frame to the next."""
 
     def state(self) -> object:
-        """A snapshot for `--resume`, of the types that `engine.segments.states` can store."""
+        """A snapshot for `--resume`, of the types that `engine.resume.states` can store."""
 
     def restore(self, state: Any, /) -> None:
         """Continue from what `state` returned."""

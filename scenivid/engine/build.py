@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 from scenivid.effects.layers import face_models
 from scenivid.engine.chain import Chain
 from scenivid.engine.delay import Delay
-from scenivid.engine.face_point import parse_character
 from scenivid.engine.facts import DeviceFacts, SourceFacts
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
-from scenivid.engine.model_files import allow_face_models, identify_models
+from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
+from scenivid.engine.resume.model_files import allow_face_models, identify_models
 from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
 from scenivid.errors import ConfigError, DependencyError
@@ -37,7 +37,7 @@ from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.tiling import smaller_tiles
 
 if TYPE_CHECKING:
-    from scenivid.engine.chosen_faces import ChosenFaces
+    from scenivid.engine.people.chosen_faces import ChosenFaces
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
 
@@ -116,7 +116,7 @@ def build(request: Request) -> Chain:
     persons = None
     characters: tuple[str, ...] = ()
     if landmarks is not None:
-        from scenivid.engine.casting import cast_people
+        from scenivid.engine.people.casting import cast_people
 
         survey, faces, characters = cast_people(request, plan, landmarks, faces)
         persons = persons_stage(request, plan, backend, landmarks, faces, survey)
@@ -253,6 +253,6 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
             "--character sets skin and hair only where people are drawn as cels:"
             " use --style anime with --layers on, or choose only the other keys"
         )
-    from scenivid.engine.chosen_faces import ChosenFaces
+    from scenivid.engine.people.chosen_faces import ChosenFaces
 
     return ChosenFaces.locate(settings, request.origin or request.reader, request.model_cache, request.notes)

@@ -7,8 +7,8 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from scenivid.engine.face_point import FacePoint
-from scenivid.engine.fingerprint import stat_digest
+from scenivid.engine.people.face_point import FacePoint
+from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.machine.cores import Threads
@@ -21,7 +21,7 @@ from scenivid.styles.zoo import load_style
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
-    from scenivid.engine.face_paths import FacePath
+    from scenivid.engine.people.face_paths import FacePath
 
 T = TypeVar("T")
 _SIZES_PER_STYLE = 3
@@ -97,7 +97,7 @@ class ModelCache:
         self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None, extras: Collection[str]
     ) -> FacePath:
         """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
-        from scenivid.engine.face_paths import FacePath
+        from scenivid.engine.people.face_paths import FacePath
 
         return self._once(
             (source, stat_digest(source), point, reading, lut, frozenset(extras)),

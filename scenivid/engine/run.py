@@ -14,14 +14,14 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.default_style import resolve_default
-from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.resolved_style import PreparationTime
+from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.resume.journal import Journal, interrupted_fingerprint, open_journal
+from scenivid.engine.resume.upgrade import adopt_settings
 from scenivid.engine.run_setup import RunSetup
-from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
-from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import (
     CURRENT_SPELLINGS,

@@ -25,10 +25,10 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
+from scenivid.engine.resume import upgrade
+from scenivid.engine.resume.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.schedule import needs_planes
-from scenivid.engine.segments import upgrade
-from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings

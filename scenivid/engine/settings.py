@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
-from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
+from scenivid.engine.people.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, describe_value

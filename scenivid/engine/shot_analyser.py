@@ -9,7 +9,7 @@ from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.later_frames import read_later_frames
-from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas

@@ -34,7 +34,7 @@ from scenivid.styles.interface import UpscalingStylizer
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
-    from scenivid.engine.chosen_faces import ChosenFaces
+    from scenivid.engine.people.chosen_faces import ChosenFaces
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
     from scenivid.stages.composite.stage import Composite

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 
-from scenivid.engine.fingerprint import stat_digest
+from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.paths import cache_dir

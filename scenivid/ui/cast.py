@@ -7,7 +7,7 @@ from dataclasses import asdict, replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
-from scenivid.engine.face_point import FacePoint, list_points
+from scenivid.engine.people.face_point import FacePoint, list_points
 from scenivid.ui.choices import Choices
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> li
 
     Each entry is a face as in `describe_faces`, with the time of its frame as `at`.
     """
-    from scenivid.engine.face_paths import FacePlace
+    from scenivid.engine.people.face_paths import FacePlace
 
     places = [FacePlace.around(head) for _, head in survey.portraits]
     points = [FacePoint.rounded(head.centre[0], head.centre[1], time_s) for time_s, head in survey.portraits]

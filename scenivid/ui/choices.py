@@ -15,7 +15,7 @@ from scenivid.cli.job_settings import resolve_settings
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
-from scenivid.engine.face_point import check_characters, check_face_points, list_points
+from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command

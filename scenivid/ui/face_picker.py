@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
-from scenivid.engine.face_point import FacePoint, list_points
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.people.face_point import FacePoint, list_points
+from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
 
 if TYPE_CHECKING:
-    from scenivid.engine.face_paths import FacePath
+    from scenivid.engine.people.face_paths import FacePath
 
 
 def describe_faces(
@@ -33,7 +33,7 @@ def describe_faces(
         CheckpointError: the face models are missing.
         ConfigError: one of the points has no face.
     """
-    from scenivid.engine.face_paths import FaceSearch
+    from scenivid.engine.people.face_paths import FaceSearch
 
     extras = allow_face_models(RunSettings.of(settings))
     search = FaceSearch(source, time_s, settings.reading, extras=extras)

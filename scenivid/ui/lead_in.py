@@ -18,16 +18,16 @@ from typing import Any
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
 from scenivid.engine.build import Request, plan_on_host
-from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.model_files import allow_face_models
 from scenivid.engine.output_size import output_shape
+from scenivid.engine.people.surveyor import Surveyor, can_survey
+from scenivid.engine.resume.fingerprint import stat_digest
+from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import host_parser
-from scenivid.engine.surveyor import Surveyor, can_survey
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at, with_tone_map

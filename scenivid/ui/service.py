@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.default_style import default_style
-from scenivid.engine.segments.states import save_states
+from scenivid.engine.resume.states import save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.export import Export

@@ -17,9 +17,9 @@ from typing import Any, TypeVar
 import numpy as np
 
 from scenivid.anime.survey import Survey
-from scenivid.engine.face_point import list_points
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.people.face_point import list_points
+from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState

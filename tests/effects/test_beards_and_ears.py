@@ -9,7 +9,7 @@ import pytest
 from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.perception.faces import accessories
 from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES
 

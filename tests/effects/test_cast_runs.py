@@ -16,7 +16,7 @@ from scenivid.anime.paints.palette import Complexion
 from scenivid.cli import main
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session, stylize
-from scenivid.engine.face_point import parse_character
+from scenivid.engine.people.face_point import parse_character
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import HAIR, MOUTH, people_parser
 from scenivid.stages.persons.stage import FollowPersons

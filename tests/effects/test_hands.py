@@ -8,7 +8,7 @@ import pytest
 from actors import Actor, Studio
 from face_rig import FaceRig
 
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
 from scenivid.perception import people_parser as parts
 from scenivid.perception.hands import tracking

@@ -11,7 +11,7 @@ from actors import HAIR, WALL, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.anime.faces.cel import Cel, stroke
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import View, follow

@@ -9,8 +9,8 @@ from cast import EDITS
 from cast_recording import record
 
 from scenivid import probe
-from scenivid.engine.face_paths import FacePath, FaceSearch
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine.people.face_paths import FacePath, FaceSearch
+from scenivid.engine.people.face_point import FacePoint
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.weights.extras import FACE_EMBEDDING
 from scenivid.weights.wheel import FACES, find_extras

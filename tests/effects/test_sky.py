@@ -25,7 +25,7 @@ from scenivid.effects.sky.palettes import HOURS, PALETTES
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.view import SkyView
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import InputError
 from scenivid.perception.sky import SkyDetection
 

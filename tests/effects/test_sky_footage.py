@@ -13,7 +13,7 @@ from scenivid.effects import layers
 from scenivid.effects.sky.discs import find_disc
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.wind import Wind
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.perception.sky import SkyDetection
 
 RATE = 24

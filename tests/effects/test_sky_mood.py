@@ -9,7 +9,7 @@ from landscapes import by_colour, canvas, draw_layer, landscape
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 
 HILLS = landscape(180, 320)
 FOUND = by_colour(HILLS)

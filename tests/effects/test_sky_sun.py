@@ -10,7 +10,7 @@ from landscapes import blue_sky, canvas, draw_layer
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.discs import find_disc
 from scenivid.effects.sky.layer import Sky
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.colour import luma_of
 from scenivid.perception.sky import SkyDetection
 

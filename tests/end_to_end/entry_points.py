@@ -19,7 +19,7 @@ from shared_networks import share_networks
 
 import scenivid
 from scenivid.cli import main
-from scenivid.engine.segments.journal import Journal
+from scenivid.engine.resume.journal import Journal
 from scenivid.pixels import convert_depth
 from scenivid.stages.shots import SegmentLengths
 

@@ -14,10 +14,11 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
 from scenivid.effects.people import layer
-from scenivid.engine import StylizeSettings, face_paths, session, stylize
-from scenivid.engine.face_point import FacePoint, parse_character
+from scenivid.engine import StylizeSettings, session, stylize
+from scenivid.engine.people import face_paths
+from scenivid.engine.people.face_point import FacePoint, parse_character
+from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.stream import FrameStylizer
-from scenivid.engine.surveyor import Surveyor
 from scenivid.errors import ConfigError
 from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.chosen_face import TrackedFrame
@@ -244,7 +245,7 @@ def test_a_distant_point_is_matched_without_tracking_the_frames_between(drawn, c
 
 def test_the_counter_of_the_survey_reaches_its_end(drawn, tmp_path, caplog):
     write_clip(tmp_path / "in.mkv", (), 30)
-    with caplog.at_level("INFO", "scenivid.engine.surveyor"):
+    with caplog.at_level("INFO", "scenivid.engine.people.surveyor"):
         drawn(duration=Fraction(1, 10))
     assert [one for one in caplog.messages if "Surveying" in one][-1].endswith("8 of 8 frames")
 

@@ -9,7 +9,7 @@ from PIL import Image
 import scenivid
 from scenivid import ConfigError, StylizeSettings
 from scenivid.anime.character_choices import CharacterChoices
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.settings import merge_settings
 from scenivid.keyframes.files import list_painted
 from scenivid.ui.choices import Choices

@@ -6,10 +6,10 @@ from dataclasses import replace
 import pytest
 
 from scenivid.engine.build import Request, build
-from scenivid.engine.fingerprint import Fingerprint
-from scenivid.engine.model_files import identify_models
+from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.journal import Journal, read_journal
+from scenivid.engine.resume.model_files import identify_models
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.journal import Journal, read_journal
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.styles.interface import Stylizer

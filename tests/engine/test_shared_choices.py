@@ -12,9 +12,9 @@ from small_runs import make_clip
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER
 from scenivid.engine import StylizeSettings
-from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.segments.journal import Journal
+from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.journal import Journal
 from scenivid.engine.shared_choices import share_choice
 
 

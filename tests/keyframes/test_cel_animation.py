@@ -9,8 +9,8 @@ from keyframes.puppets import COAT, EAR, INK, Animation, Puppet, draw_source, pa
 from paintings import repainted
 
 import scenivid
+from scenivid.engine.resume.upgrade import adopt_settings
 from scenivid.engine.run import fingerprint_of
-from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.errors import ConfigError
 from scenivid.keyframes.suggest import suggest
 from scenivid.perception import people_parser

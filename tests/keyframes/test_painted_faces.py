@@ -11,8 +11,8 @@ from paintings import sequence
 from PIL import Image
 
 from scenivid import StylizeSettings
+from scenivid.engine.resume.upgrade import adopt_settings
 from scenivid.engine.run import fingerprint_of
-from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 from scenivid.keyframes import prepare

@@ -17,7 +17,7 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import ConfigError
 from scenivid.pixels import Clip, PlanarImage
 from scenivid.stages.batches import Batch

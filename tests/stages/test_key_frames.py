@@ -18,9 +18,9 @@ from torch import Tensor
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
-from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.journal import Journal
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.journal import Journal
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr

@@ -11,8 +11,8 @@ from scenivid.effects.masks.only import Only
 from scenivid.effects.scene import Scene
 from scenivid.engine import StylizeSettings
 from scenivid.engine.build import Request, build
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.stream import FrameStylizer
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.joint_bilateral import joint_bilateral

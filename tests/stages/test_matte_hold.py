@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.stages.matte.tracking import INTERVAL, advance, start, update
 

@@ -15,7 +15,7 @@ from torch import Tensor
 
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.engine import stylize
-from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.errors import InputError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.imaging.oklab import rgb_to_oklab

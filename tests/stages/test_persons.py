@@ -19,7 +19,7 @@ from scenivid.anime.faces.cast import Role
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
-from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import ellipse
 from scenivid.imaging.trees import leaves

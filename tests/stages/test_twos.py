@@ -17,7 +17,7 @@ from test_key_frames import Negative
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
-from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.pixels import Clip

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from scenivid import StylizeSettings, frames
-from scenivid.engine.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.segments.upgrade import model_version_of, upgrade_fingerprint
+from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.resume.upgrade import model_version_of, upgrade_fingerprint
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_lut import apply_to_planes, bake_lut, pack_lut
 from scenivid.styles.legacy.grade import Grade

@@ -9,9 +9,9 @@ from fastapi.testclient import TestClient
 from servers import h264_clip
 
 from scenivid.cli import main
-from scenivid.engine.face_point import list_points
-from scenivid.engine.segments.journal import work_folder
-from scenivid.engine.segments.states import save_states
+from scenivid.engine.people.face_point import list_points
+from scenivid.engine.resume.journal import work_folder
+from scenivid.engine.resume.states import save_states
 from scenivid.engine.shot_state import ShotState
 from scenivid.perception.person import HeadPlace
 from scenivid.progress import Meter
@@ -179,7 +179,7 @@ def test_the_faces_are_listed_although_their_paths_dont_all_fit_into_the_cache(
             return self.slices > 1
 
     monkeypatch.setattr("scenivid.ui.stills.reach_chosen_faces", reach_chosen_faces)
-    monkeypatch.setattr("scenivid.engine.face_paths.FacePath", SlowPath)
+    monkeypatch.setattr("scenivid.engine.people.face_paths.FacePath", SlowPath)
     source = upload(client, h264_clip(tmp_path / "a.mp4", frames=2))
     body = {"source": source, "keep_face": points}
     assert len(client.post("/api/faces", json=body).json()) == len(POSITIONS)

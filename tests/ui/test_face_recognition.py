@@ -62,7 +62,7 @@ def model(tmp_path, monkeypatch):
     monkeypatch.setattr(PeopleModels, "embed", embed)
     monkeypatch.setattr(wheel, "find_extras", find_extras)
     monkeypatch.setattr(wheel, "_fetch_extras", fetch_extras)
-    monkeypatch.setattr("scenivid.engine.model_files.file_digest", str)
+    monkeypatch.setattr("scenivid.engine.resume.model_files.file_digest", str)
     return counts
 
 

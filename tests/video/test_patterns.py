@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.engine.fingerprint import stat_digest
+from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.errors import InputError, OutputError
 from scenivid.video.open import open_video, probe
 

@@ -108,7 +108,7 @@ def command(
 
 def _name_output(source: Path, settings: Any) -> Path:
     """Without a style, the output has the name on which scripts rely, or that of a stopped run."""
-    from scenivid.engine.segments.journal import interrupted_fingerprint
+    from scenivid.engine.resume.journal import interrupted_fingerprint
 
     output = default_output(
         source, SCENE_STYLE if settings.look.is_default else settings.style, settings.codec

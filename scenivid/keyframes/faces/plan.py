@@ -13,7 +13,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.engine.fingerprint import file_digest
+from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.geometry import Array
 from scenivid.keyframe_rendering.faces import index

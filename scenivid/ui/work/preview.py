@@ -12,8 +12,8 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.engine.resume.states import load_states
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.states import load_states
 from scenivid.engine.stream import StyledFrame, stylize_clips
 from scenivid.pixels import Clip
 from scenivid.progress import Meter

@@ -10,11 +10,11 @@ from PIL import Image
 
 from scenivid.batch.jobs import Job, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
-from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
 from scenivid.engine.resolved_style import STYLE_OPTIONS
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
+from scenivid.engine.resume.journal import Journal, open_journal, work_folder
+from scenivid.engine.resume.upgrade import upgrade_fingerprint, upgrade_states
 from scenivid.engine.run import fingerprint_of, settings_for_resume
-from scenivid.engine.segments.journal import Journal, open_journal, work_folder
-from scenivid.engine.segments.upgrade import upgrade_fingerprint, upgrade_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.lazy import torch
@@ -116,7 +116,7 @@ def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, th
 @pytest.mark.parametrize(("aspect", "drawing", "continues"), [(1, 2, True), (2, 2, False), (2, 3, True)])
 def test_textures_begin_again_only_if_they_were_squeezed(tmp_path, monkeypatch, aspect, drawing, continues):
     video = SimpleNamespace(sample_aspect=aspect)
-    monkeypatch.setattr("scenivid.engine.segments.upgrade.probe", lambda _: video)
+    monkeypatch.setattr("scenivid.engine.resume.upgrade.probe", lambda _: video)
     settings = StylizeSettings("watercolor", resume=True)
     _stop_in_release(tmp_path, settings, drawing)
     assert _continues(tmp_path, settings) == continues
@@ -231,7 +231,7 @@ def test_a_batch_of_release_1_8_is_done_unless_a_new_option_changes_it(clip, sty
 )
 @pytest.mark.parametrize("style", ["cel", "ink", "anime"])
 def test_only_a_setting_that_was_used_makes_a_result_stale(clip, style, options, users, monkeypatch):
-    monkeypatch.setattr("scenivid.engine.segments.upgrade._has_face_embedding", lambda: True)
+    monkeypatch.setattr("scenivid.engine.resume.upgrade._has_face_embedding", lambda: True)
     status = _repeat_batch(clip, StylizeSettings(style), StylizeSettings(style, **options))
     assert status == ("failed" if style in users.split() else "skipped")
 
@@ -348,7 +348,7 @@ def test_results_from_before_the_audio_option_stay_finished(audio):
 @pytest.mark.parametrize("is_hdr", [False, True])
 def test_a_recorded_hdr_keep_counts_only_for_an_hdr_source(monkeypatch, is_hdr):
     info = SimpleNamespace(color=SimpleNamespace(hdr=is_hdr))
-    monkeypatch.setattr("scenivid.engine.segments.upgrade.probe", lambda _: info)
+    monkeypatch.setattr("scenivid.engine.resume.upgrade.probe", lambda _: info)
     assert _changes({"hdr": "keep"}, {"hdr": "sdr"}) == ["hdr was keep, is now sdr"] * is_hdr
 
 

@@ -18,7 +18,7 @@ from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
 
 DRAWING_VERSION = 13
-"""Raise this when a feature's drawing or saved state changes, and enter the feature in `segments.upgrade`."""
+"""Raise this when a feature's drawing or saved state changes, and enter the feature in `resume.upgrade`."""
 _IGNORED_SETTINGS = frozenset(
     (
         "agreed",

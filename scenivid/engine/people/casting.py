@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
-from scenivid.engine.chosen_faces import ChosenFaces
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine.people.chosen_faces import ChosenFaces
+from scenivid.engine.people.face_point import FacePoint
+from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.engine.stage_list import host_parser
-from scenivid.engine.surveyor import Surveyor, can_survey
 from scenivid.perception.people import PeopleModels
 
 _BY_COLOURS = (

@@ -21,11 +21,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
-from scenivid.engine.fingerprint import Fingerprint, describe_change
-from scenivid.engine.model_files import describe_model_changes
+from scenivid.engine.resume import upgrade
+from scenivid.engine.resume.fingerprint import Fingerprint, describe_change
+from scenivid.engine.resume.model_files import describe_model_changes
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments import upgrade
-from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks

@@ -19,9 +19,9 @@ from typing import Any
 import numpy as np
 
 from scenivid.engine.default_style import with_default
-from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.inference_sizes import VIDEO_SIDE
 from scenivid.engine.plan import COLOUR_MEMORY
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError

@@ -16,9 +16,9 @@ from small_runs import Stop
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
+from scenivid.engine.resume.journal import open_journal
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.journal import open_journal
 from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentEdges, SegmentLengths, ShotTracker, States

@@ -19,7 +19,7 @@ from math import hypot, inf
 from pathlib import Path
 
 from scenivid.effects.layers import face_models
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine.people.face_point import FacePoint
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas

@@ -16,10 +16,10 @@ from operator import or_
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
-from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
-from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.model_files import allow_face_models
+from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
+from scenivid.engine.people.face_point import FacePoint, parse_character
+from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
 from scenivid.perception.people import PeopleModels

@@ -17,8 +17,8 @@ from scenivid import ModelCard, Stylizer, StylizeSettings, stylize
 from scenivid.cli import main
 from scenivid.engine import session
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.resume.journal import work_folder
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.journal import work_folder
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles import plugins

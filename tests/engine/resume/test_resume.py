@@ -20,8 +20,8 @@ from small_runs import SHORT_PIECES, Stop
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as engine
-from scenivid.engine.fingerprint import Fingerprint
-from scenivid.engine.segments.journal import open_journal, work_folder
+from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.journal import open_journal, work_folder
 from scenivid.errors import ConfigError, OutputError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.paths import built_in_dir

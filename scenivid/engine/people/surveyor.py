@@ -14,9 +14,9 @@ from pathlib import Path
 
 from scenivid.anime.paints.painting import SourceFrame
 from scenivid.anime.survey import FaceView, Survey, view_faces
-from scenivid.engine.face_paths import tracking_size
+from scenivid.engine.people.face_paths import tracking_size
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import CheckpointError
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import cv

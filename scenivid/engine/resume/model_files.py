@@ -6,7 +6,7 @@ from collections.abc import Container, Mapping
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.fingerprint import file_digest
+from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.run_settings import RunSettings
 from scenivid.styles.interface import Stylizer
 
