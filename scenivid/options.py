@@ -64,6 +64,8 @@ class Option:
     metavar: str | None = None
     """The placeholder for the value in `--help`, if that of its kind isn't specific enough."""
     help: str = ""
+    opposite: str | None = None
+    """The name of the command-line flag that turns a flag off."""
     used_in: Use = NOWHERE_ELSE
     slider: tuple[float, float] | None = None
     """The ends of the web UI's slider, if the valid range is too wide for it."""
@@ -209,13 +211,14 @@ class SettingsFields:
     key_frames: int | Literal["auto"] = option(1, "Performance", "integer", 1, 4, ("auto",), "auto|1..4",
         used_in=LIVE,
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
-    twos: bool = option(False, "Style", "flag", used_in=STYLE_FILES,
+    twos: bool = option(False, "Style", "flag", opposite="no-twos", used_in=STYLE_FILES,
         help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")
     encoder: str = option("auto", "Performance", choices=ENCODERS,
         help="gpu uses a hardware encoder (NVENC, Quick Sync, AMF, VideoToolbox); auto uses one only if"
              " inference runs on that GPU.")
-    strip_location: bool = option(False, "Output", "flag",
-        help="Remove the GPS location from tags, metadata tracks, subtitles and EXIF data.")
+    strip_location: bool = option(True, "Output", "flag", opposite="keep-location",
+        help="Remove the GPS location from tags, metadata tracks, subtitles and EXIF data, or keep it."
+             " [default: remove]")
     sky: str | Path | None = option(None, "Style", metavar="keep|auto|day|dusk|night|FILE",
         used_in=STYLE_FILES | LIVE,
         help="Replace the sky with a painted one or your own image. [default: from the style]")

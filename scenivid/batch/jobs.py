@@ -35,7 +35,7 @@ from scenivid.machine import atomic, locks
 from scenivid.notes import Note
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
-from scenivid.video.writing.location import log_kept_location
+from scenivid.video.writing.location import log_kept_location, reveals_location
 
 if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
 _EARLIER_DRAWING = "already exists, as an earlier release drew this style; pass --overwrite to draw it again"
 _LACKS_FACES = "already exists, without anime faces; run `scenivid weights fetch faces`, and this batch again"
+_HAS_LOCATION = "already exists, with the GPS location of its source; pass --overwrite to remove that"
 _DURATION_TOLERANCE_S = 0.1
 """Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
@@ -364,6 +365,9 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")
     if record.done.state != current.state:
         write_record(record_file, replace(record, done=replace(record.done, state=current.state)))
+    was_stripped = record.done.settings.get("strip_location")
+    if job.settings.strip_location and not was_stripped and reveals_location(job.output):
+        return _skipped(job, _HAS_LOCATION)
     if record.lacks_faces:
         return _skipped(job, _LACKS_FACES)
     return _skipped(job, _EARLIER_DRAWING if is_earlier else "already exists")

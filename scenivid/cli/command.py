@@ -137,8 +137,8 @@ def _show_all(context: click.Context, parameter: click.Parameter, value: bool) -
 
 
 def _long_names(term: str) -> list[str]:
-    """Return the long names in a help term: `--quiet` for "-q, --quiet". A flag's negation is left out."""
-    return re.findall(r"--[\w-]+", term.partition(" / ")[0])
+    """Return the long names in a help term: `--quiet` for "-q, --quiet". A `--no-` form is left out."""
+    return re.findall(r"--[\w-]+", term.partition(" / --no-")[0])
 
 
 def _resolve_paths(value: Any) -> Any:

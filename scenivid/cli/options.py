@@ -77,8 +77,8 @@ def setting_option(name: str, default: object = None) -> Decorator:
     """Add the option for a field of `StylizeSettings`, with the field's default unless one is given."""
     option, value = OPTIONS[name], default or getattr(StylizeSettings, name)
     flags = spellings(name)
-    if option.kind == "flag" and name in STYLE_OPTIONS:
-        flags = [f"--{_FLAGS[name]}/--no-{_FLAGS[name]}"]
+    if option.opposite:
+        flags = [f"--{_FLAGS[name]}/--{option.opposite}"]
     return click.option(
         *flags,
         name,

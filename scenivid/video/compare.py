@@ -69,7 +69,7 @@ def compare(
     duration: Fraction | None = None,
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
-    strip_location: bool = False,
+    strip_location: bool = True,
     shape: str | None = None,
     alone: bool = False,
     labels: bool = False,

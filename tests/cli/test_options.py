@@ -87,7 +87,7 @@ def _example(name, file):
     if option.kind == "number":
         return option.minimum, float(option.minimum)
     words = [word for word in option.choices if word != getattr(StylizeSettings, name)] or ["cel"]
-    by_kind = {"integer": int(option.minimum) + 1, "flag": True, "size": "360p"}
+    by_kind = {"integer": int(option.minimum) + 1, "flag": name != "strip_location", "size": "360p"}
     return ("dusk" if name == "sky" else by_kind.get(option.kind, words[0]),) * 2
 
 
@@ -103,7 +103,7 @@ def test_an_option_has_the_same_value_and_type_in_every_interface(name, flag, tm
     written, expected = _example(name, file)
     toml.write_text(f"[stylize]\n{flag[2:]} = {json.dumps(written)}")
     results = [
-        _parse([flag] if written is True else [flag, str(written)]),
+        _parse({"True": [flag], "False": ["--keep-location"]}.get(str(written), [flag, str(written)])),
         _parse([], read_defaults({"stylize": None}, toml)["stylize"]),
         StylizeSettings(**{key: expected}),
         replace(StylizeSettings(), **{key: expected}),

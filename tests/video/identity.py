@@ -29,12 +29,21 @@ def copy(
     device: str = "cpu",
     pixel_format: str | None = None,
     audio: str = "auto",
+    strip_location: bool = True,
 ) -> list[str]:
     """Write `source` to `output` unchanged, as the engine does; returns the writer's notes."""
     how = ReadSettings(keep_profiles=keeps_profiles(source, output))
     with open_video(source, "pyav", start, duration, how) as reader:
         info = reader.info
-        settings = WriterSettings(codec, crf, overwrite, device, pixel_format=pixel_format, audio=audio)
+        settings = WriterSettings(
+            codec,
+            crf,
+            overwrite,
+            device,
+            pixel_format=pixel_format,
+            audio=audio,
+            strip_location=strip_location,
+        )
         with open_writer(output, info, settings, start=start, duration=duration) as writer:
             for clip in reader.clips(batch):
                 shown = tonemap(clip, info) if info.color.hdr else clip

@@ -154,6 +154,8 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
     settings.setdefault("quality", "best" if quality == "draft" else quality)
     # Before `--audio`, it was always copied, which is no reason to render a finished output again.
     settings.setdefault("audio", current.settings.get("audio", "auto"))
+    # Before `--strip-location`, the location was kept.
+    settings.setdefault("strip_location", False)
     may_follow_clouds = previous.drawing < _DEFAULT_DRIFT_SINCE and settings.get("sky_drift", 1) == 1
     if may_follow_clouds and current.settings.get("sky_drift", 1) is None:
         settings["sky_drift"] = None
@@ -263,6 +265,8 @@ def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
             return not before.get("sky")
         case "line_width" | "auto_exposure" | "layers":
             return not before.get("faces") and _lacks_flats(current)
+        case "strip_location":  # a stopped run removes it at its end, and a batch reports it
+            return bool(now[name])
         case "tone_map":
             return has_only_source and _is_sdr(source)
         case "order":

@@ -23,9 +23,7 @@ SHORT_SIDE = 720
 """Shorter side, in pixels, of the copies made for browsers that can't play the original."""
 VIEWS = "views.json"
 """File in the job's folder with each view's `file` (None for the original) and time `offset` in seconds."""
-FOR_BROWSERS = WriterSettings(
-    crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p", strip_location=True
-)
+FOR_BROWSERS = WriterSettings(crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p")
 _BROWSER_CODECS = {"h264", "vp8", "vp9"}
 """Codecs that every browser plays. Not AV1: many of Apple's devices can't."""
 _CONTAINERS = ("mov", "mp4", "matroska,webm", "webm")

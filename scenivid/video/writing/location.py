@@ -15,7 +15,9 @@ from av.stream import Stream
 from PIL import ExifTags, Image
 
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.reading.images.profiles import DECODE_ERRORS
+from scenivid.video.writing.tracks.sample_entries import GOPRO_METADATA, read_sample_entries
 
 LOCATION_NOTE = "the result keeps the GPS location of its source: pass --strip-location before you share it"
 TIMED_METADATA_NOTE = (
@@ -65,6 +67,20 @@ def without_location(metadata: Mapping[str, str]) -> dict[str, str]:
 def has_location(metadata: Mapping[str, str]) -> bool:
     """Whether one of these tags says where the file was recorded."""
     return len(without_location(metadata)) < len(metadata)
+
+
+def reveals_location(path: Path) -> bool:
+    """Whether a finished video, image or folder of images says where it was recorded."""
+    if path.is_dir():
+        return any(is_geotagged(file.read_bytes()) for file in path.iterdir() if file.is_file())
+    if path.suffix.lower() in STILL_SUFFIXES:
+        return is_geotagged(path.read_bytes())
+    with open_container(path, skip_decode=True) as file:
+        if has_location(file.metadata):
+            return True
+        if any(entry.format == GOPRO_METADATA for entry in read_sample_entries(path).values()):
+            return True
+        return any(has_location(stream.metadata) or is_gps_log(path, stream) for stream in file.streams)
 
 
 def is_gps_log(path: Path, stream: Stream) -> bool:

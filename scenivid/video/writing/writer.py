@@ -49,7 +49,7 @@ class WriterSettings:
     """The format for the standard output: 'y4m', 'png', 'ppm' or 'jpeg'; None for Y4M."""
     encoder: str = "auto"
     """'auto' uses the hardware encoder of `device` if it works, 'gpu' any hardware encoder, 'cpu' none."""
-    strip_location: bool = False
+    strip_location: bool = True
     """Leave out the metadata that say where the source was recorded; otherwise a note says that they stay."""
     audio: str = "auto"
     """'auto' converts audio that some players of the container don't support; 'copy' keeps it if it fits."""

@@ -44,7 +44,12 @@ def _formats(path):
 @pytest.mark.parametrize("name", ["out.mov", "out.mp4"])
 @pytest.mark.parametrize(("data_format", "kept"), [(b"mebx", []), (b"camm", []), (b"gpmd", [b"gpmd"])])
 def test_a_data_track_is_whole_or_absent_and_ends_with_an_excerpt(tmp_path, name, data_format, kept):
-    notes = copy(_recording(tmp_path, data_format, ()), tmp_path / name, duration=Fraction(1, 5))
+    notes = copy(
+        _recording(tmp_path, data_format, ()),
+        tmp_path / name,
+        strip_location=False,
+        duration=Fraction(1, 5),
+    )
     assert _formats(tmp_path / name) == [b"avc1", *kept]
     assert any("omitted" in note for note in notes) == (not kept)
     with av.open(str(tmp_path / name)) as result:
@@ -53,7 +58,9 @@ def test_a_data_track_is_whole_or_absent_and_ends_with_an_excerpt(tmp_path, name
 
 @pytest.mark.parametrize("name", ["out.mov", "out.mp4"])
 def test_the_location_comes_first_and_the_omitted_tracks_share_a_note(tmp_path, name):
-    assert scenivid.stylize(_recording(tmp_path), tmp_path / name, style="none").notes == (
+    assert scenivid.stylize(
+        _recording(tmp_path), tmp_path / name, style="none", strip_location=False
+    ).notes == (
         LOCATION_NOTE,
         "1 spatial audio track and 1 camera metadata track omitted; the stereo audio is kept",
     )

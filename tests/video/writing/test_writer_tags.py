@@ -42,12 +42,12 @@ def test_the_source_tags_are_kept(
 def test_how_a_tiff_stores_its_pixels_is_no_camera_data(tmp_path: Path) -> None:
     image = Image.new("RGB", (8, 6), "teal")
     image.save(tmp_path / "plain.tif", compression="tiff_lzw")
-    assert read_tags(tmp_path / "plain.tif") == ImageTags()
+    assert read_tags(tmp_path / "plain.tif", False) == ImageTags()
     exif = Image.Exif()
     exif[_MAKE] = "a maker"
     image.save(tmp_path / "camera.tif", exif=exif)
     kept = Image.Exif()
-    kept.load(read_tags(tmp_path / "camera.tif").exif)
+    kept.load(read_tags(tmp_path / "camera.tif", False).exif)
     assert dict(kept) == {_MAKE: "a maker"}
 
 

@@ -19,7 +19,7 @@ from scenivid.video.info import VideoInfo, tone_map_note
 from scenivid.video.patterns import numbered_name
 from scenivid.video.rgb import over_black
 from scenivid.video.writing import location
-from scenivid.video.writing.images.tags import ImageTags, add_tags, read_tags
+from scenivid.video.writing.images.tags import ImageTags, add_tags, erase_location, read_tags
 from scenivid.video.writing.interface import VideoWriter
 from scenivid.video.writing.tracks.selection import omitted_track_notes
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
@@ -47,7 +47,7 @@ class SequenceWriter(VideoWriter):
         overwrite: bool,
         work: WorkDirectory | None = None,
         names: Path | None = None,
-        strip_location: bool = False,
+        strip_location: bool = True,
     ) -> None:
         """Raises OutputError if the folder can't be created, or contains files other than frames."""
         self._pattern, self._strip_location = names, strip_location
@@ -77,6 +77,8 @@ class SequenceWriter(VideoWriter):
             self._part = work.frames_folder or work.folder / "frames"
             with atomic.output_errors(target):
                 self._part.mkdir(exist_ok=True)
+        self._may_hold_location = bool(self._count) and info.container == "frames"
+        """Whether a stopped run has written some frames, perhaps with their EXIF location."""
 
     def skip(self, clip: Clip | StoredClip) -> None:
         self._count += len(clip)
@@ -120,6 +122,9 @@ class SequenceWriter(VideoWriter):
             if kind is None and self._finishes_output:
                 if not self._count:
                     raise OutputError(f"{self._target} can't be written: the source has no frames")
+                if self._strip_location and self._may_hold_location:
+                    for path in _visible_files(self._part):
+                        erase_location(path)
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible_files(self._target)) - self._count
                 if others > 0:
@@ -132,7 +137,7 @@ class SequenceWriter(VideoWriter):
 class StillWriter(VideoWriter):
     """Writes a source with a single frame as an image file."""
 
-    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, strip_location: bool = False) -> None:
+    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, strip_location: bool = True) -> None:
         """Raises OutputError if the source has more than one frame."""
         if info.frames != 1:
             raise OutputError(

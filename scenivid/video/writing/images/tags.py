@@ -9,6 +9,7 @@ from pathlib import Path
 
 from PIL import ExifTags
 
+from scenivid.machine import atomic
 from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
 from scenivid.video.patterns import is_numbered
@@ -36,7 +37,7 @@ class ImageTags:
     """Whether `exif` holds a GPS position."""
 
 
-def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
+def read_tags(path: Path, strip_location: bool) -> ImageTags:
     """Read an image's metadata. Unreadable data and profiles that are not for RGB are left out."""
     profile = read_profile(path)
     with contextlib.suppress(*DECODE_ERRORS), quiet_open(path) as image:
@@ -50,6 +51,19 @@ def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
         body = exif.tobytes().removeprefix(b"Exif\0\0") if exif else b""
         return ImageTags(profile, body, has_position(exif))
     return ImageTags(profile)
+
+
+def erase_location(path: Path) -> None:
+    """Remove the location from a file that `add_tags` has made, without encoding its pixels again."""
+    stripped = read_tags(path, strip_location=True).exif
+    if stripped == read_tags(path, strip_location=False).exif:
+        return
+    with quiet_open(path) as image:
+        before = image.info["exif"].removeprefix(b"Exif\0\0")
+    after = stripped.ljust(len(before), b"\0")  # so that the file's size fields stay valid
+    if path.suffix.lower() == ".png":
+        before, after = _png_chunk(b"eXIf", before), _png_chunk(b"eXIf", after)
+    atomic.write_file(path, path.read_bytes().replace(before, after))
 
 
 def keeps_profiles(source: Path, output: Path) -> bool:

@@ -175,7 +175,7 @@ def select_tracks(
     reasons = {
         "other video": "only one video track is stylized",
         "empty audio": "it contains no audio",
-        "location": "--strip-location",
+        "location": "it may hold GPS positions; pass --keep-location to keep it",
     }
     for kind, names in omitted.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
