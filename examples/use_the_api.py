@@ -1,4 +1,4 @@
-"""Stylize a clip through the HTTP API of `scenivid ui`, using only the standard library.
+"""Stylize a clip through the HTTP API of `scenivid ui`.
 
 scenivid ui &
 python examples/use_the_api.py examples/clip.mp4 out.mp4 --style cel
@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import shutil
 import sys
 import time
@@ -17,11 +18,22 @@ from urllib.error import HTTPError, URLError
 from urllib.parse import quote
 from urllib.request import Request, urlopen
 
+import platformdirs
+
+
+def find_address() -> str:
+    """Read the URL of the running server, with its key, from the web UI's default folder."""
+    home = os.environ.get("SCENIVID_HOME") or platformdirs.user_state_dir("scenivid", appauthor=False)
+    try:
+        return Path(home, "ui", "address").read_text(encoding="utf-8").strip()
+    except FileNotFoundError:
+        sys.exit("no server is running: start one with `scenivid ui`, or pass its URL as --address")
+
 
 class Client:
     """Talks to one server."""
 
-    def __init__(self, address: str = "http://127.0.0.1:7860", secret: str | None = None) -> None:
+    def __init__(self, address: str, secret: str | None = None) -> None:
         """`secret` identifies the user to a server with --multi-user."""
         self._address = address.rstrip("/")
         self._headers = {"Authorization": f"Bearer {secret}"} if secret else {}
@@ -71,10 +83,10 @@ def main() -> None:
     parser.add_argument("source", type=Path)
     parser.add_argument("output", type=Path)
     parser.add_argument("--style", default="aozora")
-    parser.add_argument("--address", default="http://127.0.0.1:7860")
+    parser.add_argument("--address", help="the URL that the server printed, if it has its own --home")
     parser.add_argument("--secret")
     arguments = parser.parse_args()
-    client = Client(arguments.address, arguments.secret)
+    client = Client(arguments.address or find_address(), arguments.secret)
     job = client.submit(client.upload(arguments.source), style=arguments.style)
     while (status := client.status(job))["state"] in ("queued", "running"):
         progress = status["progress"] or {}

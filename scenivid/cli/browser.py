@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+import html
+import logging
 import os
 import shutil
 import subprocess
 import sys
 import threading
 from collections.abc import Mapping
+from pathlib import Path
+from tempfile import NamedTemporaryFile
 
 import click
+
+from scenivid.machine import atomic
+
+_REDIRECT = '<!doctype html><meta http-equiv="refresh" content="0;url={0}"><a href="{0}">Open scenivid</a>'
+_REDIRECT_LIFETIME_S = 120
+"""Long enough for a browser's first start."""
+_log = logging.getLogger(__name__)
 
 
 def has_desktop() -> bool:
@@ -18,14 +29,42 @@ def has_desktop() -> bool:
 
 
 def open_browser(address: str) -> None:
-    """Show `address` in the default browser, without waiting for it."""
+    """Show `address` in the default browser, without waiting for it.
+
+    The address contains a key, and every account can read the browser's arguments in the process list. The
+    browser therefore opens a private file that redirects to the address.
+    """
+    if sys.platform == "win32":  # hides the arguments from other accounts
+        _launch(address)
+        return
+    try:
+        page = _write_redirect(address)
+    except OSError as error:
+        _log.warning("can't open a browser (%s): open the address yourself", error)
+        return
+    _launch(page.as_uri())
+
+
+def _write_redirect(address: str) -> Path:
+    """Write a short-lived page with mode 600. Ubuntu's browsers can't read /tmp or hidden folders."""
+    with NamedTemporaryFile(prefix="scenivid-", suffix=".html", dir=Path.home(), delete=False) as file:
+        page = Path(file.name)
+        atomic.remove_at_exit(page)
+        file.write(_REDIRECT.format(html.escape(address)).encode())
+    timer = threading.Timer(_REDIRECT_LIFETIME_S, atomic.discard, [page])
+    timer.daemon = True
+    timer.start()
+    return page
+
+
+def _launch(url: str) -> None:
     opener = shutil.which("xdg-open") if getattr(sys, "frozen", False) and sys.platform == "linux" else None
     if opener is None:
-        click.launch(address)
+        click.launch(url)
         return
     # os.environ must stay as it is: the portable build's own child processes need its libraries.
     options = {"env": system_environment(os.environ), "check": False, "start_new_session": True}
-    threading.Thread(target=subprocess.run, args=([opener, address],), kwargs=options, daemon=True).start()
+    threading.Thread(target=subprocess.run, args=([opener, url],), kwargs=options, daemon=True).start()
 
 
 def system_environment(environment: Mapping[str, str]) -> dict[str, str]:

@@ -6,6 +6,7 @@ import ipaddress
 
 import psutil
 
+LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 _WILDCARD_HOSTS = ("", "0.0.0.0", "::")
 """Hosts that bind to all interfaces. Browsers on Windows can't open them."""
 _VIRTUAL_INTERFACES = (

@@ -3,8 +3,9 @@
 - A server that listens only on this machine accepts only this machine's host names, so that another site
   can't reach it through a name of its own that points here (DNS rebinding).
 - A request that changes state must come from our own front end, or from a program, which sends no `Origin`.
-- An exposed server has a secret URL, `http://host:port/KEY/`. A browser that opens it gets a cookie; programs
-  put the key into every URL, or send it as `Authorization: Bearer …`.
+- The server has a secret URL, `http://host:port/KEY/`, since other accounts can reach a loopback address too.
+  A browser that opens it gets a cookie; programs put the key into every URL, or send it as
+  `Authorization: Bearer …`.
 - Browsers don't bind cookies to a port, so cookie names end in a suffix that identifies the home folder.
   Otherwise two servers on one machine would log each other out.
 - With --multi-user, each secret is a user. Browsers get theirs as a cookie, and programs choose one and send
@@ -19,10 +20,12 @@ import hmac
 import ipaddress
 import secrets
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 from urllib.parse import quote, urlsplit
 
 import anyio
@@ -30,15 +33,17 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from scenivid.machine import atomic
+from scenivid.machine.addresses import LOOPBACK_HOSTS
+
 SINGLE_USER = "me"
 """The user name when the server runs without --multi-user."""
 COOKIE = "scenivid"
-"""Name of the cookie with a user's secret, followed by `cookie_suffix`; earlier releases had no suffix."""
+"""Name of the cookie with a user's secret, followed by `cookie_suffix`."""
 KEY_COOKIE = "scenivid-key"
 """Name of the cookie with the key of the secret URL, also followed by the suffix."""
 MIN_SECRET_LENGTH = 16
 """A shorter secret could be guessed."""
-_LOOPBACK = {"127.0.0.1", "::1", "localhost"}
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 _POLICY = (
     "default-src 'self'; style-src 'self' 'unsafe-inline';"
@@ -85,23 +90,23 @@ class AccessControl:
         if not (in_address or self._is_authorized(headers, secret)):
             await _unauthorized(scope)(scope, receive, send)
             return
-        new_secret = None
+        cookies = {KEY_COOKIE: self.key} if in_address and self.key else {}  # for the page's own requests
         if self.multi_user and secret is None:
             if scope["path"].startswith("/api"):
                 error = f"send `Authorization: Bearer` and a secret of {MIN_SECRET_LENGTH} characters"
                 await JSONResponse({"error": error}, 401)(scope, receive, send)
                 return
-            new_secret = secret = secrets.token_urlsafe(24)
+            cookies[COOKIE] = secret = secrets.token_urlsafe(24)
         state = scope.setdefault("state", {})
         state["user"] = user_of(secret) if self.multi_user and secret else SINGLE_USER
         state["link"] = f"/me/{secret}" if self.multi_user and secret else None
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
-                _add_headers(MutableHeaders(scope=message))
-                if new_secret is not None:
-                    cookie = _cookie_header(self._cookie_name(COOKIE), new_secret)
-                    message["headers"].append((b"set-cookie", cookie.encode()))
+                reply = MutableHeaders(scope=message)
+                _add_headers(reply)
+                for name, value in cookies.items():
+                    reply.append("Set-Cookie", _cookie_header(headers, self._cookie_name(name), value))
             await send(message)
 
         if scope["method"] == "HEAD":
@@ -124,9 +129,9 @@ class AccessControl:
 
     def _is_own_host(self, name: str) -> bool:
         """Whether to accept this host name; anybody can point a name of their own at this machine."""
-        if name in _LOOPBACK or name in self.names:
+        if name in LOOPBACK_HOSTS or name in self.names:
             return True
-        if self.host in _LOOPBACK:
+        if self.host in LOOPBACK_HOSTS:
             return False
         is_this_machine = name == self.host or name.partition(".")[0] == _machine_name()
         return self.key is None or is_this_machine or _is_ip_address(name)
@@ -164,8 +169,7 @@ class AccessControl:
         return secret if secret and len(secret) >= MIN_SECRET_LENGTH else None
 
     def _cookie(self, headers: Headers, name: str) -> str | None:
-        """Read a cookie under its current name, or under the unsuffixed name of earlier releases."""
-        return _cookie(headers, self._cookie_name(name)) or _cookie(headers, name)
+        return _cookie(headers, self._cookie_name(name))
 
     def _cookie_name(self, cookie: str) -> str:
         return f"{cookie}-{self.suffix}" if self.suffix else cookie
@@ -186,27 +190,43 @@ def _persistent_token(file: Path) -> str:
     if file.is_file() and len(token := file.read_text(encoding="ascii").strip()) >= MIN_SECRET_LENGTH:
         return token
     token = secrets.token_urlsafe(16)
-    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    file.touch(0o600)
-    file.write_text(token, encoding="ascii")
+    _write_private(file, token)
     return token
 
 
-def is_exposed(host: str, names: tuple[str, ...]) -> bool:
-    """Whether a server at `host` can be reached from other machines."""
-    return host not in _LOOPBACK or bool(names)
+@contextmanager
+def publish_address(home: Path, address: str) -> Iterator[None]:
+    """Keep the server's URL in the file `address` in `home`, where its owner's scripts find it.
+
+    The file is removed afterwards, since another account could then listen at that port.
+    """
+    file = home / "address"
+    atomic.remove_at_exit(file)
+    try:
+        _write_private(file, f"{address}\n")
+        yield
+    finally:
+        atomic.discard(file)
+
+
+def _write_private(file: Path, text: str) -> None:
+    """Write a file that only its owner can read, whatever the permissions of its folder."""
+    with atomic.output_errors(file):
+        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with NamedTemporaryFile(dir=file.parent, delete=False) as part:  # created with mode 600
+            part.write(text.encode())
+        Path(part.name).replace(file)
 
 
 def _with_cookie(headers: Headers, cookie: str, value: str) -> Response:
     response = RedirectResponse("/", 303)
     _add_headers(response.headers)
-    secure = headers.get("x-forwarded-proto") == "https"
-    response.headers.append("Set-Cookie", _cookie_header(cookie, value, secure))
+    response.headers.append("Set-Cookie", _cookie_header(headers, cookie, value))
     return response
 
 
 def _unauthorized(scope: Scope) -> Response:
-    text = "this server has a secret address: ask its owner for the full address"
+    text = "this server has a secret address: use the full address that `scenivid ui` prints"
     if scope["path"].startswith("/api"):
         return JSONResponse({"error": f"{text}, or send its key as `Authorization: Bearer`"}, 401)
     return HTMLResponse(_PAGE.format(f"{text[0].upper()}{text[1:]}."), 401)
@@ -244,8 +264,8 @@ def _cookie(headers: Headers, name: str) -> str | None:
     return None
 
 
-def _cookie_header(name: str, value: str, secure: bool = False) -> str:
-    flags = "; Secure" if secure else ""
+def _cookie_header(request: Headers, name: str, value: str) -> str:
+    flags = "; Secure" if request.get("x-forwarded-proto") == "https" else ""
     return f"{name}={value}; Path=/; HttpOnly; SameSite=Lax; Max-Age=31536000{flags}"
 
 

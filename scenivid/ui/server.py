@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError
-from scenivid.machine.addresses import local_url
+from scenivid.machine.addresses import LOOPBACK_HOSTS, local_url
 from scenivid.machine.lazy import optional_import
 from scenivid.machine.paths import state_dir
 from scenivid.ui.service import UiService, open_service
@@ -42,6 +42,19 @@ class ServerSettings:
     multi_user: bool = False
     names: tuple[str, ...] = ()
     """Additional host names to accept, for example behind a proxy."""
+    no_key: bool = False
+    """Admits every account on this machine, without the secret URL."""
+
+    def __post_init__(self) -> None:
+        if self.no_key and self.is_exposed:
+            raise ConfigError(
+                "--no-key would admit other machines: omit it, or omit --phone, --host and --name"
+            )
+
+    @property
+    def is_exposed(self) -> bool:
+        """Whether other machines can reach the server."""
+        return self.host not in LOOPBACK_HOSTS or bool(self.names)
 
 
 def build_app(service: UiService, settings: ServerSettings) -> Any:
@@ -55,13 +68,13 @@ def build_app(service: UiService, settings: ServerSettings) -> Any:
         from starlette.responses import FileResponse
         from starlette.staticfiles import StaticFiles
 
-        from scenivid.ui.access import AccessControl, address_key, cookie_suffix, is_exposed
+        from scenivid.ui.access import AccessControl, address_key, cookie_suffix
         from scenivid.ui.api import add_api
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
-    key = address_key(service.storage.home) if is_exposed(settings.host, settings.names) else None
-    add_api(app, service, settings.host, key)
+    key = None if settings.no_key else address_key(service.storage.home)
+    add_api(app, service, settings.host, key if settings.is_exposed else None)
     app.mount("/scenivid", StaticFiles(directory=_STATIC))
     app.get("/", include_in_schema=False)(lambda: FileResponse(_STATIC / "index.html"))
     return AccessControl(
@@ -85,6 +98,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     """
     with optional_import("the web UI", "ui"):
         from scenivid.machine.serving import http_server, listen, run_until_interrupted
+        from scenivid.ui.access import publish_address
     home = settings.home or state_dir() / "ui"
     folders = resolve_folders(settings.folders)
     with (
@@ -96,5 +110,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         app = build_app(service, settings)
         with listen(settings.host, settings.port, ConfigError) as socket:
             port = socket.getsockname()[1]
-            ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
-            run_until_interrupted(http_server(app, log_level="warning"), socket)
+            address = local_url(settings.host, port, f"{app.key}/" if app.key else "")
+            with publish_address(home, address):
+                ready(address)
+                run_until_interrupted(http_server(app, log_level="warning"), socket)

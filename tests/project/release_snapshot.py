@@ -39,7 +39,7 @@ short_segments = patch("scenivid.engine.session.segment_lengths", lambda rate: S
 def web_ui(home):
     """A client of the HTTP API."""
     with open_service(home, (), 1, "cpu") as service:
-        app = build_app(service, ServerSettings())
+        app = build_app(service, ServerSettings(no_key=True))
         with TestClient(app, base_url="http://127.0.0.1:7860") as client:
             yield client
 

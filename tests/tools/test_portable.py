@@ -75,7 +75,7 @@ def test_the_browser_starts_without_the_builds_libraries(monkeypatch):
     monkeypatch.setattr(sys, "frozen", True, raising=False)
     monkeypatch.setenv("LD_LIBRARY_PATH", "/build:/mine")
     monkeypatch.setenv("LD_LIBRARY_PATH_ORIG", "/mine")
-    browser.open_browser("http://127.0.0.1:1/")
+    browser._launch("http://127.0.0.1:1/")
     words, environment = started.get(timeout=30)
     assert (words, environment["LD_LIBRARY_PATH"]) == (["xdg-open", "http://127.0.0.1:1/"], "/mine")
     assert os.environ["LD_LIBRARY_PATH"] == "/build:/mine"

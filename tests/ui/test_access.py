@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from starlette.applications import Starlette
@@ -11,7 +13,10 @@ from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 from starlette.testclient import TestClient
 
+from scenivid.cli import browser
+from scenivid.errors import ConfigError
 from scenivid.ui.access import COOKIE, SINGLE_USER, AccessControl, address_key, user_of
+from scenivid.ui.server import ServerSettings, build_app
 
 
 async def _who(request: Request) -> PlainTextResponse:
@@ -122,3 +127,43 @@ def test_another_page_cant_choose_whose_files_are_seen() -> None:
 def test_the_address_stays_the_same_from_start_to_start(tmp_path: Path) -> None:
     key = address_key(tmp_path)
     assert len(key) >= 16 and address_key(tmp_path) == key != address_key(tmp_path.parent)
+
+
+@pytest.mark.parametrize(("no_key", "status"), [(False, 401), (True, 200)])
+def test_a_local_server_requires_the_key_unless_it_is_turned_off(service, no_key, status):
+    client = TestClient(build_app(service, ServerSettings(no_key=no_key)), base_url="http://127.0.0.1:1")
+    assert {client.get(path).status_code for path in ("/", "/api/jobs", "/scenivid/main.js")} == {status}
+
+
+@pytest.mark.parametrize("options", [{"host": "0.0.0.0"}, {"host": "10.0.0.9"}, {"names": ("a.example",)}])
+def test_an_exposed_server_cant_turn_off_its_key(options):
+    with pytest.raises(ConfigError, match="--no-key"):
+        ServerSettings(no_key=True, **options)
+
+
+def test_a_page_below_the_secret_url_can_make_its_own_requests():
+    client = _open_client()
+    client.get(f"/{KEY}/api/jobs")
+    assert client.get("/api/jobs").text == SINGLE_USER
+
+
+def test_only_this_servers_cookie_counts():
+    gate = AccessControl(Starlette(routes=[Route("/", _who)]), "127.0.0.1", key=KEY, suffix="abcd")
+    client = TestClient(gate, base_url="http://127.0.0.1:1")
+    assert client.get("/", headers={"Cookie": f"scenivid-key={KEY}"}).status_code == 401
+    assert client.get("/", headers={"Cookie": f"scenivid-key-abcd={KEY}"}).status_code == 200
+
+
+@pytest.mark.skipif(os.name == "nt", reason="needs POSIX permissions")
+def test_the_browser_gets_the_key_from_a_private_file_that_is_soon_removed(tmp_path, monkeypatch):
+    launched = []
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(browser.click, "launch", launched.append)
+    with patch.object(browser.threading, "Timer") as timer:
+        browser.open_browser(f"http://127.0.0.1:1/{KEY}/")
+    (page,) = tmp_path.glob("*.html")
+    assert launched == [page.as_uri()] and KEY not in launched[0]
+    assert page.stat().st_mode & 0o777 == 0o600 and f"url=http://127.0.0.1:1/{KEY}/" in page.read_text()
+    _, remove, arguments = timer.call_args.args
+    remove(*arguments)
+    assert not page.exists()

@@ -34,8 +34,8 @@ def client(service: UiService) -> Iterator[TestClient]:
         yield client
 
 
-def _client(service: UiService, multi_user: bool = False, host: str = "127.0.0.1") -> TestClient:
-    app = build_app(service, ServerSettings(host, multi_user=multi_user))
+def _client(service: UiService, multi_user: bool = False) -> TestClient:
+    app = build_app(service, ServerSettings(multi_user=multi_user, no_key=True))
     return TestClient(app, base_url="http://127.0.0.1:7860", raise_server_exceptions=False)
 
 
@@ -149,7 +149,7 @@ def test_an_upload_is_streamed_to_disk(service: UiService) -> None:
         return Sources.finish_upload(service.sources, user, name, part)
 
     object.__setattr__(service.sources, "finish_upload", finished)
-    app = build_app(service, ServerSettings())
+    app = build_app(service, ServerSettings(no_key=True))
     left = size
 
     async def receive() -> Message:

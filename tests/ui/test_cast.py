@@ -57,7 +57,9 @@ def surveys(monkeypatch):
 
 @pytest.fixture
 def client(service):
-    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+    with TestClient(
+        build_app(service, ServerSettings(no_key=True)), base_url="http://127.0.0.1:7860"
+    ) as client:
         yield client
 
 

@@ -26,7 +26,9 @@ from scenivid.weights import wheel
 
 @pytest.fixture
 def client(service):
-    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+    with TestClient(
+        build_app(service, ServerSettings(no_key=True)), base_url="http://127.0.0.1:7860"
+    ) as client:
         yield client
 
 
@@ -179,5 +181,7 @@ def test_scripts_have_their_type_whatever_the_system_says(service, monkeypatch):
     mimetypes.init()
     monkeypatch.setitem(mimetypes.types_map, ".js", "text/plain")
     assert mimetypes.guess_type("main.js")[0] == "text/plain"
-    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+    with TestClient(
+        build_app(service, ServerSettings(no_key=True)), base_url="http://127.0.0.1:7860"
+    ) as client:
         assert client.get("/scenivid/main.js").headers["content-type"].startswith("text/javascript")

@@ -33,7 +33,7 @@ from scenivid.ui.work.propagation import (
 @pytest.fixture
 def client(service: UiService) -> Iterator[TestClient]:
     """A program that uses the API."""
-    app = build_app(service, ServerSettings())
+    app = build_app(service, ServerSettings(no_key=True))
     with TestClient(app, base_url="http://127.0.0.1:7860", raise_server_exceptions=False) as client:
         yield client
 

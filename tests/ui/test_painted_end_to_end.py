@@ -51,7 +51,7 @@ def test_a_keyframe_job_finishes_and_resembles_its_keyframe(
     service = make_service(tmp_path, begin)  # type: ignore[arg-type]
     service.queue.start()
     service.tasks.start()
-    app = build_app(service, ServerSettings())
+    app = build_app(service, ServerSettings(no_key=True))
     with TestClient(app, base_url="http://127.0.0.1:7860") as client:
         video = client.put("/api/uploads/clip.mkv", content=clip.read_bytes()).json()["name"]
         seen = client.get("/api/frames", params={"source": video, "at": 0.05}).content

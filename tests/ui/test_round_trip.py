@@ -30,7 +30,9 @@ def service(tmp_path, own_home):
 
 @pytest.fixture
 def client(service):
-    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860/api") as client:
+    with TestClient(
+        build_app(service, ServerSettings(no_key=True)), base_url="http://127.0.0.1:7860/api"
+    ) as client:
         yield client
 
 

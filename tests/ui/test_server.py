@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+import runpy
 import signal
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import psutil
@@ -90,6 +92,24 @@ def test_sigterm_ends_the_server_and_its_children_while_they_compile(tmp_path):
     assert children
     wait_for(lambda: not any(child.is_running() for child in children))
     assert GRACE_S["ui"] < 5
+
+
+@pytest.mark.skipif(os.name == "nt", reason="signals differ there")
+def test_only_the_owner_can_learn_the_address_of_a_local_server(tmp_path, monkeypatch):
+    home = tmp_path / "ui"
+    home.mkdir(mode=0o755)
+    (home / "address").touch(0o644)  # left by a killed server
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
+    with serving(home) as server:
+        root, key = server.address.rstrip("/").rsplit("/", 1)
+        with pytest.raises(HTTPError, match="401") as refusal:
+            urlopen(f"{root}/api/jobs")
+        refusal.value.close()
+        assert ask(server, "/api/here")["phone"] is None
+        assert runpy.run_path(str(ROOT / "examples" / "use_the_api.py"))["find_address"]() == server.address
+        secret = [file for file in home.iterdir() if file.is_file() and key in file.read_text()]
+        assert {file.name: file.stat().st_mode & 0o777 for file in secret} == {"key": 0o600, "address": 0o600}
+    assert not (home / "address").exists()
 
 
 def test_only_one_server_may_use_a_home_folder(server: Server) -> None:

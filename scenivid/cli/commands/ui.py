@@ -15,7 +15,7 @@ from scenivid.cli.command import Command
 from scenivid.cli.options import setting_option
 
 _HEADINGS = {
-    "Network": "phone host port name multi-user",
+    "Network": "phone host port name multi-user no-key",
     "Files and jobs": "folder home at-once device",
     "Other options": "open verbose debug help",
 }
@@ -43,6 +43,8 @@ _HEADINGS = {
 @click.option(
     "--multi-user", is_flag=True, help="Give each browser and each API secret its own files and jobs."
 )
+@click.option("--no-key", is_flag=True,
+              help="Omit the key from the URL, which admits every account on this machine.")  # fmt: skip
 @click.option("--name", "names", multiple=True, metavar="HOST",
               help="Additional host name to accept, for example behind a proxy; repeatable.")  # fmt: skip
 @click.option("--open/--no-open", "browse", default=None,
@@ -50,6 +52,7 @@ _HEADINGS = {
 def command(host: str, phone: bool, browse: bool | None, **options: Any) -> None:
     """Start the web UI and its HTTP API. All processing happens on this machine.
 
+    Its URL contains a key. Scripts find that URL in the file `address` in the --home folder.
     Jobs keep running when the browser is closed, and resume when the server is restarted.
     """
     from scenivid.machine.addresses import lan_url

@@ -29,7 +29,7 @@ _STATUS: list[tuple[type[Exception], int]] = [(ConfigError, 422), (InputError, 4
 
 
 def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> None:
-    """Add the routes below /api. The server listens on `host`; it has no secret URL `key` if it is local."""
+    """Add the routes below /api. The server listens on `host`; `key` is None unless phones can reach it."""
     router = APIRouter(prefix="/api")
 
     @router.get("/styles", summary="List the installed styles")
