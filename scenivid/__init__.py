@@ -15,9 +15,8 @@ that importing the package is quick.
 from __future__ import annotations
 
 import os
+from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any
-
-from scenivid import aliases
 
 # OpenVINO, Ray and Hugging Face's libraries tell their makers that they are used, unless these are set.
 for _variable, _no in (
@@ -171,14 +170,7 @@ _PUBLIC = {
     "scenivid.video.writing.video_track.segments": ["Segment", "WorkDirectory"],
     "scenivid.video.writing.writer": ["VideoWriter", "WriterSettings", "open_writer"],
 }
-_HOME = {name: f"{module}.{name}" for module, names in _PUBLIC.items() for name in names}
-
-_FORMER = "Doubt", "Memory", "PassedOver", "Piece", "WorkPlace", "painted_settings", "steady", "steady_film"
-_HOME |= {
-    old.partition(":")[2]: _HOME[new]
-    for old, new in aliases.ALIASES.items()
-    if old.partition(":")[2] in _FORMER
-}
+_HOME = {name: f"{module}:{name}" for module, names in _PUBLIC.items() for name in names}
 if not TYPE_CHECKING:  # to a type checker, a computed list would export nothing
     __all__ = sorted(_HOME)
 
@@ -187,12 +179,12 @@ def __getattr__(name: str) -> Any:
     if name not in _HOME:
         raise AttributeError(f"module 'scenivid' has no attribute {name!r}")
     try:
-        return aliases.load(_HOME[name])
+        return resolve_name(_HOME[name])
     except ModuleNotFoundError as error:
         from scenivid.machine.lazy import explain_import_error
 
         raise explain_import_error(
-            error, "eval" if ".evaluation.images." in _HOME[name] else "torch"
+            error, "eval" if ".evaluation.images:" in _HOME[name] else "torch"
         ) from error
 
 

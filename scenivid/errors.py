@@ -4,10 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from scenivid.aliases import add_aliases
-
-add_aliases(__name__)
-
 REINSTALL_ADVICE = "run `pip install .` in scenivid's folder"
 """scenivid is not on PyPI, where its name could be somebody else's."""
 _FAILED_ALLOCATION = (

@@ -25,8 +25,6 @@ Bitmap = NDArray[np.uint8]
 """RGB, [H, W, 3], the layout of image files and OpenCV."""
 Depth = type[np.uint8] | type[np.uint16]
 """The dtype of integer pixels, which determines their bit depth."""
-_FORMER_ATTRIBUTES = {"pixels": "array", "_pixels": "array", "alpha": "opacity", "_alpha": "opacity"}
-"""The field of `Clip` for each name under which releases up to 1.3 pickled it."""
 
 
 @dataclass(frozen=True, eq=False, repr=False, init=False)
@@ -77,14 +75,6 @@ class Clip:
             self.opacity.dtype != self.array.dtype or self.opacity.shape != self.array[:, :1].shape
         ):
             raise ValueError(f"alpha {self.opacity.shape} doesn't fit pixels {self.array.shape}")
-
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        """Unpickle a clip, which may have the attributes of an earlier release."""
-        for name, value in state.items():
-            if name in _FORMER_ATTRIBUTES:
-                vars(self)[_FORMER_ATTRIBUTES[name]] = None if value is None else _as_array(value)
-            else:
-                vars(self)[name] = value
 
     @property
     def pixels(self) -> Tensor:

@@ -38,7 +38,6 @@ LEVEL = {
     "evaluation": 7,
     "batch": 7,
     "live": 7,
-    "frames": 7,
     "dispatch": 7,
     "doctor": 7,
     "cluster": 7,
@@ -46,7 +45,6 @@ LEVEL = {
     "training.learn": 8,
     "cli": 8,
     "__main__": 9,
-    "aliases": 0,
 }
 """A package may import from its own level and from those below."""
 APART = {("training", "evaluation"), ("training", "keyframes"), ("styles", "motion")}

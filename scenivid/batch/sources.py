@@ -12,7 +12,6 @@ from itertools import chain, count, pairwise
 from pathlib import Path
 from typing import Literal
 
-from scenivid.aliases import add_aliases
 from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
@@ -26,7 +25,6 @@ from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
 
 _log = logging.getLogger(__name__)
-add_aliases(__name__)
 KINDS = ("auto", "frames", "pictures")
 _ANIMATED = frozenset((".gif", ".apng"))
 _READ_ONLY = frozenset((".heic", ".heif", ".avif"))

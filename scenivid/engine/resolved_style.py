@@ -51,10 +51,6 @@ class ResolvedStyle:
     optional: frozenset[str] = field(default=frozenset(), compare=False)
     """The effects that the user didn't ask for by choosing this style; see `Effects.optional`."""
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        """Give their defaults to the fields that the pickle of an earlier release lacks."""
-        vars(self).update(vars(ResolvedStyle(state["style"], state["file"])) | state)
-
 
 def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle:
     """Read and validate a style. An unknown name is reported only later, when its model is loaded.

@@ -16,10 +16,10 @@ import threading
 import time
 from contextlib import suppress
 from pathlib import Path
+from pkgutil import resolve_name
 
 import numpy as np
 
-from scenivid.aliases import load
 from scenivid.jit.kernels import compile_listeners
 from scenivid.jit.signatures import Kind, kind_of
 from scenivid.machine.cores import available_cores
@@ -147,5 +147,5 @@ if __name__ == "__main__":
     gc.set_threshold(100_000)  # the compiler's objects live long, so collecting finds little
     for argument in sys.argv[1:]:
         with suppress(Exception):  # a run that needs this kernel reports the error
-            load(f"scenivid.{argument}").load(signature_of(argument))
+            resolve_name(f"scenivid.{argument}").load(signature_of(argument))
         os.write(1, f"{argument}\n".encode())  # this fails, and so ends the worker, once its parent is gone

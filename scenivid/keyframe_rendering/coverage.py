@@ -10,10 +10,6 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.aliases import add_aliases
-
-add_aliases(__name__)
-
 KEYFRAMES_ENTRY = "keyframes"
 """Name of the entry in a tracking index that holds `Keyframes.as_json`."""
 

@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.arguments import check_flags
 from scenivid.machine.devices import check_cpu_precision
@@ -38,7 +37,6 @@ SMOOTHING = 4.0
 A longer one preserves more of the source's brightness changes, which per-frame statistics cancel.
 """
 _log = logging.getLogger(__name__)
-add_aliases(__name__)
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from importlib import import_module
 from typing import Any
 
-__path__: list[str] = []  # so that `aliases` is asked for its former submodules
 _PACKAGES = {"data": "prepare"}
 """Packages whose name differs from the program's."""
 

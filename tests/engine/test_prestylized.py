@@ -87,7 +87,7 @@ def frames(count: int, rate: float = 25.0, timed: bool = True) -> FrameTimes:
 def test_each_frame_gets_its_stylized_version_at_any_rate(video: Path, name: str) -> None:
     stylized = paint(video, name)
     output = video.with_name("out.mkv")
-    report = scenivid.steady_film(video, stylized, output, ALONE)
+    report = scenivid.deflicker_video(video, stylized, output, ALONE)
     assert report.frames == FRAMES
     pixels, times = read(output)
     source, as_before = read(video)
@@ -100,7 +100,7 @@ def test_each_frame_gets_its_stylized_version_at_any_rate(video: Path, name: str
 
 def test_flicker_is_removed(video: Path) -> None:
     stylized, output = paint(video, "painted"), video.with_name("out.mkv")
-    scenivid.steady_film(video, stylized, output, replace(ALONE, consistency=0.7, flow="dis"))
+    scenivid.deflicker_video(video, stylized, output, replace(ALONE, consistency=0.7, flow="dis"))
     within = np.ones(FRAMES - 1, bool)
     within[CUTS - 1] = False  # not across cuts
 
@@ -119,7 +119,7 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
     stylized = paint(video, "painted.mkv")
     settings = replace(ALONE, consistency=0.7, flow="dis", codec=None if not suffix else "ffv1", resume=True)
     whole, parts, again = (video.with_name(f"{name}{suffix}") for name in ("whole", "parts", "again"))
-    scenivid.steady_film(video, stylized, whole, settings)
+    scenivid.deflicker_video(video, stylized, whole, settings)
     stylize_in_parts(video, parts, deflicker_settings(video, stylized, settings, checked=True), InlinePool())
 
     def stop(done: int, expected: int | None) -> None:
@@ -127,9 +127,9 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
             raise Stop
 
     with pytest.raises(Stop):
-        scenivid.steady_film(video, stylized, again, settings, stop)
+        scenivid.deflicker_video(video, stylized, again, settings, stop)
     began: list[int] = []
-    scenivid.steady_film(video, stylized, again, settings, lambda done, _: began.append(done))
+    scenivid.deflicker_video(video, stylized, again, settings, lambda done, _: began.append(done))
     assert began[0] > 10
 
     def content(path: Path) -> list[bytes]:
@@ -147,7 +147,7 @@ def test_missing_frames_are_interpolated(video: Path, monkeypatch: pytest.Monkey
 
     def off(name: str, consistency: float) -> np.ndarray:
         output = video.with_name(name)
-        report = scenivid.steady_film(video, stylized, output, replace(settings, consistency=consistency))
+        report = scenivid.deflicker_video(video, stylized, output, replace(settings, consistency=consistency))
         assert "13 frames of the source without a stylized frame" in report.notes[0]
         return (read(output)[0].float() - wanted).abs().mean((1, 2, 3)).numpy()
 
@@ -171,10 +171,10 @@ def test_a_run_is_not_resumed_with_another_stylized_video(
             raise Stop
 
     with pytest.raises(Stop):
-        scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True), stop)
+        scenivid.deflicker_video(video, stylized, output, replace(ALONE, resume=True), stop)
     (stylized / "0003.png").write_bytes((stylized / "0004.png").read_bytes() + b"\0")
     with pytest.raises(ConfigError, match="stylized frames have changed"):
-        scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True))
+        scenivid.deflicker_video(video, stylized, output, replace(ALONE, resume=True))
 
 
 def test_a_small_video_is_upscaled_to_the_source(video: Path) -> None:
@@ -182,7 +182,7 @@ def test_a_small_video_is_upscaled_to_the_source(video: Path) -> None:
     results = []
     for paint_at in ("auto", "full"):
         output = video.with_name(f"{paint_at}.mkv")
-        report = scenivid.steady_film(video, stylized, output, replace(ALONE, paint=paint_at))
+        report = scenivid.deflicker_video(video, stylized, output, replace(ALONE, paint=paint_at))
         results.append(read(output)[0].float())
         assert report.settings["paint"] == ("48x32" if paint_at == "auto" else "96x64")
     assert results[0].shape == results[1].shape == (FRAMES, 3, 64, 96)
@@ -193,13 +193,13 @@ def test_a_small_video_is_upscaled_to_the_source(video: Path) -> None:
 def test_a_trimmed_source_finds_its_stylized_frames(video: Path) -> None:
     stylized, output = paint(video, "painted"), video.with_name("out.mkv")
     part = replace(ALONE, start=Fraction(2, 5), duration=Fraction(2, 5))
-    report = scenivid.steady_film(video, stylized, output, part)
+    report = scenivid.deflicker_video(video, stylized, output, part)
     whole = read(stylized)[0]
     assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
     for path in sorted(stylized.iterdir()):
         if not 10 <= int(path.stem) < 10 + report.frames:
             path.unlink()
-    report = scenivid.steady_film(video, stylized, output, replace(part, overwrite=True))
+    report = scenivid.deflicker_video(video, stylized, output, replace(part, overwrite=True))
     assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
     assert "only the requested part" in report.notes[0]
 
@@ -210,7 +210,7 @@ def test_stylized_frames_may_come_through_a_pipe(video: Path) -> None:
     images = b"".join(path.read_bytes() for path in sorted(stylized.iterdir()))
     writer = threading.Thread(target=pipe.write_bytes, args=(images,))
     writer.start()
-    scenivid.steady_film(video, pipe, output, ALONE)
+    scenivid.deflicker_video(video, pipe, output, ALONE)
     writer.join()
     assert (read(output)[0].int() - read(stylized)[0].int()).abs().max() <= 1
 
@@ -224,29 +224,31 @@ def test_an_unrelated_video_is_refused_unless_forced(video: Path) -> None:
         cv2.imwrite(str(stylized / f"{number}.png"), np.moveaxis(image, 0, 2))
     output = video.with_name("out.mkv")
     with pytest.raises(InputError, match="doesn't match the content"):
-        scenivid.steady_film(video, stylized, output, ALONE)
+        scenivid.deflicker_video(video, stylized, output, ALONE)
     assert not output.exists()
-    scenivid.steady_film(video, stylized, output, ALONE, checked=False)
+    scenivid.deflicker_video(video, stylized, output, ALONE, checked=False)
 
 
 def test_implausible_input_is_reported(video: Path) -> None:
     output = video.with_name("out.mkv")
     with pytest.raises(InputError, match="aspect ratios differ"):
-        scenivid.steady_film(video, paint(video, "square", (64, 64)), output, ALONE)
+        scenivid.deflicker_video(video, paint(video, "square", (64, 64)), output, ALONE)
     stylized = paint(video, "third")
     for path in sorted(stylized.iterdir())[9:]:
         path.unlink()
     with pytest.raises(InputError, match=r"has 9 frames, and the source 27.* duration=.* painted_fps"):
-        scenivid.steady_film(video, stylized, output, ALONE)
+        scenivid.deflicker_video(video, stylized, output, ALONE)
     timed = replace(ALONE, painted_fps=Fraction(25, 3), overwrite=True)
-    scenivid.steady_film(video, paint(video, "spread", every=3), output, timed)
+    scenivid.deflicker_video(video, paint(video, "spread", every=3), output, timed)
     with pytest.raises(OutputError, match="is the input itself"):
-        scenivid.steady_film(video, whole := paint(video, "whole.mkv"), whole, replace(ALONE, overwrite=True))
+        scenivid.deflicker_video(
+            video, whole := paint(video, "whole.mkv"), whole, replace(ALONE, overwrite=True)
+        )
     for films in ((video, video.with_name("none")), (video.with_name("none.mp4"), stylized)):
         with pytest.raises(InputError, match="no such"):
-            scenivid.steady_film(*films, output, ALONE)
+            scenivid.deflicker_video(*films, output, ALONE)
     with pytest.raises(ConfigError, match="one pipe"):
-        scenivid.steady_film("-", "-", output, replace(ALONE, glow=0.3))
+        scenivid.deflicker_video("-", "-", output, replace(ALONE, glow=0.3))
 
 
 def test_frames_are_matched_by_order_or_by_time() -> None:
@@ -303,7 +305,7 @@ def test_the_tensor_backend_gives_the_same_result(video: Path) -> None:
 
 def test_the_frames_come_as_arrays_too(video: Path) -> None:
     stylized = paint(video, "painted")
-    scenivid.steady_film(video, stylized, video.with_name("out.mkv"), ALONE)
+    scenivid.deflicker_video(video, stylized, video.with_name("out.mkv"), ALONE)
     expected, _ = read(video.with_name("out.mkv"))
     made = [
         pixels

@@ -3,6 +3,7 @@
 import subprocess
 from fractions import Fraction
 from pathlib import Path
+from pkgutil import resolve_name
 
 import pytest
 
@@ -31,7 +32,7 @@ def test_the_table_lists_only_what_runs_call(tmp_path, monkeypatch):
         settings = scenivid.StylizeSettings(duration=Fraction(1, 4), overwrite=True, device="cpu", **options)
         scenivid.stylize(Path(__file__).parents[2] / "examples/clip.mp4", tmp_path / "out.mp4", settings)
     for name in KERNELS:
-        assert (scenivid.aliases.load(f"scenivid.{name}"), signature_of(name)) in called, name
+        assert (resolve_name(f"scenivid.{name}"), signature_of(name)) in called, name
 
 
 @pytest.mark.slow
@@ -49,12 +50,12 @@ def test_a_worker_fills_the_cache_once_a_kernel_is_missing(tmp_path, monkeypatch
         assert compiler.progress is None
     assert caplog.messages[-2:] == ["Compiling kernels: 1 of 1", "Compiled 1 of 1 kernels"]
     monkeypatch.setattr(kernels, "_announce", lambda _: pytest.fail("it is compiled again"))
-    kernels.kernel(scenivid.aliases.load(f"scenivid.{SMALL}").__wrapped__).load(signature_of(SMALL))
+    kernels.kernel(resolve_name(f"scenivid.{SMALL}").__wrapped__).load(signature_of(SMALL))
 
 
 @pytest.mark.parametrize("cores", [1, 2])
 def test_workers_take_the_spare_cores_and_end_with_the_run(monkeypatch, cores):
-    scenivid.aliases.load(f"scenivid.{SMALL}")
+    resolve_name(f"scenivid.{SMALL}")
     monkeypatch.setattr(precompile, "available_cores", lambda: cores)
     with Precompiler() as compiler:
         report_missing_kernel()

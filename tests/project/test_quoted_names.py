@@ -66,7 +66,7 @@ def _gone(text: str, files: list[set[str]]) -> Iterator[str]:
 
 
 def test_what_docstrings_name_exists() -> None:
-    paths = sorted(set(PACKAGE.rglob("*.py")) - {PACKAGE / "aliases.py"})  # which lists what is gone
+    paths = sorted(PACKAGE.rglob("*.py"))
     sources = {path.relative_to(ROOT): _read(path) for path in paths}
     files = [words for _, words in sources.values()]
     files.append({f"--{name.replace('_', '-')}" for name in OPTIONS})  # their flags are generated

@@ -11,13 +11,13 @@ import json
 import sys
 from collections.abc import Mapping
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
 import numpy as np
 from safetensors import SafetensorError, safe_open
 from safetensors.numpy import save_file
 
-from scenivid.aliases import load
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
 
@@ -159,7 +159,7 @@ def _class(name: str) -> type[Any]:
     for former, current in _MOVED_PACKAGES.items():
         if not path.startswith(_UNMOVED):
             path = path.replace(former, current)
-    cls = load(path)
+    cls = resolve_name(":".join(path.rsplit(".", 1)))
     if not (isinstance(cls, type) and dataclasses.is_dataclass(cls)):
         raise ValueError(f"{name} is not a dataclass")
     return cls

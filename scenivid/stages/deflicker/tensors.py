@@ -8,7 +8,6 @@ from functools import wraps
 from os import PathLike
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import RGB_TO_YCBCR, YCBCR_TO_RGB
 from scenivid.imaging.fields import downsample, transform_channels
 from scenivid.machine.arguments import check_flags
@@ -19,7 +18,6 @@ from scenivid.stages.deflicker.formulas import FrameMotion, History, advance
 if TYPE_CHECKING:
     from torch import Tensor
 
-add_aliases(__name__)
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
