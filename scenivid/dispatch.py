@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from scenivid.engine.model_cache import ModelCache, default_cache
-from scenivid.engine.resume.journal import has_unfinished_parts
+from scenivid.engine.resume.work_folder import has_unfinished_parts
 from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings

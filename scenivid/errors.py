@@ -6,6 +6,8 @@ from collections.abc import Sequence
 
 REINSTALL_ADVICE = "run `pip install .` in scenivid's folder"
 """scenivid is not on PyPI, where its name could be somebody else's."""
+RESTART_ADVICE = "begin again with --overwrite and without --resume"
+"""For a stopped run that can't continue."""
 _FAILED_ALLOCATION = (
     "out of memory",  # CUDA, MPS
     "_status_alloc_failed",  # cuBLAS, cuDNN 8

@@ -189,7 +189,7 @@ class SettingsFields:
     fps: Fraction | None = option(None, "Input", "rate",
         help="Frame rate of an image sequence. [default: 24]")
     overwrite: bool = option(False, "Output", "flag",
-        help="Replace existing output.")
+        help="Replace existing output, or a stopped run.")
     resume: bool = option(False, "Long videos and clusters", "flag",
         help="Save progress, and continue an interrupted run that also used --resume.")
     agreed: Path | None = None

@@ -28,7 +28,7 @@ from scenivid.engine.default_style import resolve_default, with_default
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.resume.journal import interrupted_fingerprint
+from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
@@ -236,7 +236,7 @@ class JobRunner:
     on_start: StartCallback | None = None
     lock: JobLock = local_lock
     resume: bool = False
-    """Whether to resume the work that a killed process has left of a job."""
+    """Whether to resume the work that a killed process has left of a job even with `overwrite`."""
     _digests: dict[str, str | None] = field(default_factory=dict)
     """Cache of `weights_digest`, by style."""
 
@@ -275,8 +275,9 @@ class JobRunner:
                 write_record(record_file, JobRecord(done=current, size=job.output.stat().st_size))
                 return _skipped(job, "already exists")
             settings = replace(settings, overwrite=True)  # it is ours, but may lack frames or faces
-        if self.resume and interrupted:
+        if interrupted and (self.resume or (has_stopped_run(job.output) and not job.settings.overwrite)):
             settings = replace(settings, resume=True)
+        protect_stopped_run(job.output, settings.resume, job.settings.overwrite)
         write_record(record_file, replace(record, begun=current, before=existing))
         creates_folder = job.source.is_dir() and not job.output.exists()
         try:

@@ -205,13 +205,13 @@ def with_forecast(
 
 def _resume_hint(output: Path, resume: bool) -> str:
     """Describe what remains if the run is stopped now, and how to resume it."""
-    from scenivid.engine.resume.journal import count_finished_frames
+    from scenivid.engine.resume.work_folder import count_finished_frames
 
     if str(output) == "-":
         return NOTHING_LEFT
     if not resume:
         return f"{NOTHING_LEFT} (with --resume, an interrupted run can be continued)"
-    frames = count_finished_frames(output.resolve() if output.is_symlink() else output)
+    frames = count_finished_frames(output)
     if not frames:
         return "no segment was finished yet: the same command starts from the beginning"
     verb = "is" if frames == 1 else "are"

@@ -3,9 +3,9 @@
 A part is a run of consecutive segments that one worker stylizes. One task scans the video for the cuts where
 parts can begin, one task for each part stylizes it, and a last task joins the parts.
 
-The work folder is that of a single run (`engine.resume.journal`), plus a subfolder for each part but the
-first, and `plan.json`, which lists where the parts begin. So any pool can resume, part by part, what another
-pool or a single run has left.
+The work folder is that of a single run (`engine.resume.work_folder`), plus a subfolder for each part but
+the first, and `plan.json`, which lists where the parts begin. So any pool can resume, part by part, what
+another pool or a single run has left.
 """
 
 from __future__ import annotations
@@ -23,12 +23,13 @@ from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerConte
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.resume.fingerprint import Fingerprint
-from scenivid.engine.resume.journal import SCAN_FOLDER, Boundary, Journal, open_journal, read_journal
-from scenivid.engine.run import Report, fingerprint_of, make_report, settings_for_resume
+from scenivid.engine.resume.journal import Boundary, Journal, read_journal
+from scenivid.engine.resume.work_folder import SCAN_FOLDER, open_journal, settings_for_resume
+from scenivid.engine.run import Report, fingerprint_of, make_report
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import OutputError
+from scenivid.errors import RESTART_ADVICE, OutputError
 from scenivid.machine import atomic
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
@@ -102,7 +103,7 @@ def stylize_in_parts(
     target = check_output(output, source, settings.overwrite)
     settings = settings_for_resume(target, settings)
     fingerprint = fingerprint_of(source, settings)
-    with open_journal(target, fingerprint, settings.resume) as journal:
+    with open_journal(target, fingerprint, settings.resume, settings.overwrite) as journal:
         job = SplitJob(source.absolute(), output.absolute(), settings, journal.folder.absolute(), fingerprint)
         coordinator = _Coordinator(job, journal, pool, progress)
         try:
@@ -320,4 +321,4 @@ def _read_plan(folder: Path) -> SplitPlan | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError) as exc:
-        raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc
+        raise OutputError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc

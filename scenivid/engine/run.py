@@ -7,20 +7,19 @@ partial file.
 from __future__ import annotations
 
 import time
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.resolved_style import PreparationTime
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.resume.journal import Journal, interrupted_fingerprint, open_journal
-from scenivid.engine.resume.upgrade import adopt_settings
+from scenivid.engine.resume.journal import Journal
+from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import (
@@ -124,7 +123,7 @@ def stylize(
 
     Raises:
         InputError: the source can't be read.
-        OutputError: the output can't be written; an existing file is left untouched.
+        OutputError: the output can't be written; an existing file or a stopped run is left untouched.
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
@@ -151,13 +150,17 @@ def stylize_cached(
     target = output if piped else check_output(output, source, settings.overwrite)
     settings = settings_for_resume(target, settings, stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer)
-    unsaved = Journal(target, fingerprint)  # the standard output has no work folder
-    opened = nullcontext(unsaved) if piped else open_journal(target, fingerprint, settings.resume, stylizer)
+    if piped:  # the standard output has no work folder
+        opened: AbstractContextManager[Journal] = nullcontext(Journal(target, fingerprint))
+    else:
+        opened = open_journal(target, fingerprint, settings.resume, settings.overwrite, stylizer)
     with opened as journal:
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
-        if journal.boundary is not None and not journal.load_states():
+        if restarts := journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary = [], None
         with Session(source, output, settings, journal, stylizer, cache) as session:
+            if restarts:
+                journal.write()
             setup_observer.get()(RunSetup.of(settings, session.resolved))
             frames = session.stylize(progress=progress)
     report = make_report(session, frames, output, time.perf_counter() - started)
@@ -193,16 +196,6 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
         effects=session.applied_effects,
         characters=session.characters,
     )
-
-
-def settings_for_resume(
-    target: Path, settings: StylizeSettings, stylizer: Stylizer | None = None
-) -> StylizeSettings:
-    """Resolve the default style, after `adopt_settings` if the run continues a stopped one of `target`."""
-    previous = interrupted_fingerprint(target) if settings.resume else None
-    if previous is not None:
-        settings = adopt_settings(previous, settings)
-    return resolve_default(settings, stylizer)
 
 
 def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:

@@ -6,10 +6,12 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
+from scenivid.errors import RESTART_ADVICE
+
 _DAMAGE = re.compile(
     r"[;,]? \(?(?:add --duration (?P<until>[\d.]+)\b|pass over).*--on-error skip\)?(?: to use what there is)?"
 )
-_RESTART = re.compile(r",?:? ?(?:restore that, or )?begin again without --resume.*")
+_RESTART = re.compile(rf",?:? ?(?:restore that, or )?{RESTART_ADVICE}.*")
 _MEMORY = "out of memory"
 _SMALLER_INFERENCE_SIDE = 360
 """Offered when memory ran out, in pixels; it needs less than half the memory of the default size."""

@@ -8,9 +8,8 @@ import pytest
 from scenivid.batch.jobs import Job, pin_model_versions
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.resume.journal import open_journal
 from scenivid.engine.resume.upgrade import model_version_of
-from scenivid.engine.run import settings_for_resume
+from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles import paths
 

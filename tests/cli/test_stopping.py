@@ -13,7 +13,7 @@ import pytest
 from small_runs import SHORT_PIECES, make_clip
 
 from scenivid.cli import stopping
-from scenivid.engine.resume.journal import count_finished_frames
+from scenivid.engine.resume.work_folder import count_finished_frames
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="signals differ there")
 

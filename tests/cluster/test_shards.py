@@ -21,7 +21,7 @@ from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.batch.shards import Claims, Shard, run_shard
 from scenivid.engine import StylizeSettings
 from scenivid.engine import session as session
-from scenivid.engine.resume.journal import work_folder
+from scenivid.engine.resume.work_folder import work_folder
 from scenivid.errors import ConfigError, OutputError
 from scenivid.stages.shots import SegmentLengths
 

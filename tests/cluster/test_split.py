@@ -21,7 +21,8 @@ from scenivid.cluster.processes import ProcessProvider
 from scenivid.cluster.split import scan, stylize_in_parts
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
-from scenivid.engine.resume.journal import has_unfinished_parts, segment_lengths, work_folder
+from scenivid.engine.resume.journal import segment_lengths
+from scenivid.engine.resume.work_folder import has_unfinished_parts, work_folder
 from scenivid.errors import InputError
 from scenivid.stages.shots import SegmentLengths
 

@@ -14,8 +14,9 @@ from scenivid.batch.jobs import Job, pin_model_versions, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.cli.commands import live, stylize
 from scenivid.engine.default_style import resolve_default
-from scenivid.engine.resume.journal import Journal, open_journal
-from scenivid.engine.run import fingerprint_of, settings_for_resume
+from scenivid.engine.resume.journal import Journal
+from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
+from scenivid.engine.run import fingerprint_of
 from scenivid.engine.settings import merge_settings
 from scenivid.errors import CheckpointError
 from scenivid.live.controls import LiveControls

@@ -19,7 +19,7 @@ import scenivid
 from scenivid.batch.records import read_record
 from scenivid.cli import main
 from scenivid.engine import session as session
-from scenivid.engine.resume.journal import work_folder
+from scenivid.engine.resume.work_folder import work_folder
 from scenivid.errors import ScenividError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.training.data.datasets import find_pairs

@@ -10,8 +10,8 @@ from servers import h264_clip
 
 from scenivid.cli import main
 from scenivid.engine.people.face_point import list_points
-from scenivid.engine.resume.journal import work_folder
 from scenivid.engine.resume.states import save_states
+from scenivid.engine.resume.work_folder import work_folder
 from scenivid.engine.shot_state import ShotState
 from scenivid.perception.person import HeadPlace
 from scenivid.progress import Meter

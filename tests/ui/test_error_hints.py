@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from fake_children import FakeChildren, wait_until
 
-from scenivid.errors import InputError
+from scenivid.errors import RESTART_ADVICE, InputError
 from scenivid.ui.choices import Choices
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.service import UiService
@@ -25,7 +25,7 @@ from scenivid.video.open import open_video
          "a.mp4: damaged: a packet can't be decoded", ["Skip damaged frames"]),
         ("out of memory: use a smaller --batch or --tile, or --device cpu", "out of memory",
          ["Stylize at 360p"]),
-        ("x is damaged: begin again without --resume (bad magic)", "x is damaged", ["Start over"]),
+        (f"x is damaged: {RESTART_ADVICE} (bad magic)", "x is damaged", ["Start over"]),
         ("a.mp4: not a video file", "a.mp4: not a video file", []),
     ],
 )  # fmt: skip

@@ -13,7 +13,7 @@ import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.cli import main
-from scenivid.engine.resume.journal import count_finished_frames, work_folder
+from scenivid.engine.resume.work_folder import count_finished_frames, work_folder
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframes.prepare import _identify_decoding
 from scenivid.video.compare import compare

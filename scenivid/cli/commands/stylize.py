@@ -108,7 +108,7 @@ def command(
 
 def _name_output(source: Path, settings: Any) -> Path:
     """Without a style, the output has the name on which scripts rely, or that of a stopped run."""
-    from scenivid.engine.resume.journal import interrupted_fingerprint
+    from scenivid.engine.resume.work_folder import interrupted_fingerprint
 
     output = default_output(
         source, SCENE_STYLE if settings.look.is_default else settings.style, settings.codec
@@ -123,6 +123,7 @@ def _with_keyframes(
     source: Path, output: Path, painted: tuple[Path, ...], propagation: str, settings: Any, shown: Any
 ) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
+    from scenivid.engine.resume.work_folder import protect_stopped_run
     from scenivid.keyframes.files import list_painted, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
     from scenivid.video.patterns import check_output
@@ -132,6 +133,7 @@ def _with_keyframes(
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
+        protect_stopped_run(output, settings.resume, settings.overwrite)
     over = settings.style if has_style else None
     prepared = keyframe_settings(source, painted, settings, shown=shown, over=over, propagation=propagation)
     if has_style and prepared.style != over:  # the transparency was padding, or holes in a sheet

@@ -1,20 +1,9 @@
-"""The work folder of an output: its finished segments, and the journal that records them for `--resume`.
-
-    .out.mp4.work/journal.json       the source, the settings with 'auto' resolved, and the finished segments
-                  000000.data …      the encoded segments; or frames/, for an image sequence
-                  00000250.states    the state of the stages after that many frames (see `states`)
-
-The folder is next to the output. It is removed when the output is complete, or when a run without `resume` is
-interrupted. A run that is killed always leaves it behind.
-"""
+"""The journal in a work folder, which records the settings and the finished segments for `--resume`."""
 
 from __future__ import annotations
 
-import contextlib
 import json
-import logging
-import shutil
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
@@ -22,29 +11,25 @@ from typing import Any
 
 from scenivid.effects.outcomes import Stored
 from scenivid.engine.resume import upgrade
-from scenivid.engine.resume.fingerprint import Fingerprint, describe_change
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, describe_change
 from scenivid.engine.resume.model_files import describe_model_changes
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError, OutputError
-from scenivid.machine import atomic, locks
+from scenivid.errors import RESTART_ADVICE, ConfigError, OutputError
+from scenivid.machine import atomic
 from scenivid.stages.shots import SegmentLengths, States
-from scenivid.styles.interface import Stylizer
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
 
-SCAN_FOLDER = "look"
-"""Subfolder of the work folder that a worker pool uses while it scans the video for cuts."""
+JOURNAL_FILE = "journal.json"
 _SEGMENT_S = 5
 """Approximate duration of a segment. Longer ones lose more work in an interruption, and shorter ones compress
 worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % larger at 2 s."""
 _MIN_SEGMENT_FRAMES = 48
 _MAX_SEGMENT_FRAMES = 600
 _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
-_JOURNAL_FILE = "journal.json"
 _VERSION = 3
-"""Version of the journal format; a run that began with another version can't be resumed."""
-_log = logging.getLogger(__name__)
+"""Version of the journal format. All releases wrote at least version 3."""
 
 
 @dataclass(frozen=True)
@@ -169,7 +154,7 @@ class Journal:
             "pieces": [asdict(segment) for segment in self.segments],
             "at": None if self.boundary is None else asdict(self.boundary),
         }
-        atomic.write_json(self.folder / _JOURNAL_FILE, values)
+        atomic.write_json(self.folder / JOURNAL_FILE, values)
 
     def _states_file(self, frames: int) -> Path:
         return self.folder / f"{frames:08d}.states"
@@ -181,120 +166,49 @@ def segment_lengths(rate_hz: Fraction) -> SegmentLengths:
     return SegmentLengths(longest, max(_MIN_SEGMENT_FRAMES, longest // 4))
 
 
-@contextlib.contextmanager
-def open_journal(
-    target: Path, fingerprint: Fingerprint, resume: bool, stylizer: Stylizer | None = None
-) -> Iterator[Journal]:
-    """Open the work folder of an output, locked against other runs, and remove it at the end.
-
-    Args:
-        target: the output path, as `atomic.check_output` returns it.
-        resume: continue what an earlier run has left, and keep the folder if this run is interrupted.
-        stylizer: the caller's own model, if it replaces the style.
+def load_journal(folder: Path) -> Journal | None:
+    """Load the journal in `folder`, with the fingerprint that it has recorded; None if there is none.
 
     Raises:
-        ConfigError: with `resume`, the earlier run had another source or other settings; its work is kept.
-        OutputError: another run has locked the folder, or it can't be written.
-    """
-    folder = work_folder(target)
-    with contextlib.ExitStack() as stack:
-        with atomic.output_errors(target):
-            if not stack.enter_context(locks.hold(folder.with_suffix(".lock"))):
-                raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
-            continues = resume and not _is_outdated(target, fingerprint, stylizer)
-            journal = read_journal(folder, fingerprint) if continues else None
-            if journal is None:
-                shutil.rmtree(folder, ignore_errors=True)
-                folder.mkdir()
-                journal = Journal(folder, fingerprint)
-            for temporary in folder.glob(".*.part"):
-                temporary.unlink()
-            if not resume:
-                atomic.remove_at_exit(folder)
-        try:
-            yield journal
-        except BaseException:
-            if not (resume and (journal.segments or journal.started)):
-                atomic.discard(folder)
-            raise
-        atomic.discard(folder)
-
-
-def work_folder(target: Path) -> Path:
-    return atomic.hidden_sibling(target, "work")
-
-
-def has_unfinished_parts(output: Path) -> bool:
-    """Whether a worker pool has started this output and not finished it."""
-    target = output.resolve() if output.is_symlink() else output
-    return (work_folder(target) / SCAN_FOLDER).is_dir()
-
-
-def count_finished_frames(target: Path) -> int:
-    """Count the frames of `target` that an interrupted run has finished, summed over all its workers."""
-    journals = (_read_values(path.parent) for path in work_folder(target).rglob(_JOURNAL_FILE))
-    return sum(segment["frames"] for journal in journals for segment in journal["pieces"])
-
-
-def interrupted_fingerprint(target: Path) -> Fingerprint | None:
-    """Return the recorded source and settings of an interrupted run for `target`; None if there is none."""
-    try:
-        return Fingerprint(**_read_values(work_folder(target))["made"])
-    except (OSError, ValueError, TypeError, KeyError):
-        return None  # `read_journal` reports any damage
-
-
-def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
-    """Read the progress that an earlier run has saved in the work folder `folder`; None if there is none.
-
-    Raises:
-        ConfigError: it was written for another source or other settings.
+        ConfigError: a newer release has written it.
         OutputError: it is damaged.
     """
     try:
-        values = _read_values(folder)
-        if (version := values["version"]) != _VERSION:
-            raise _cannot_resume(f"the output was started by another version of scenivid ({version})")
-        previous = upgrade.upgrade_fingerprint(Fingerprint(**values["made"]), fingerprint)
+        values = json.loads((folder / JOURNAL_FILE).read_text(encoding="utf-8"))
+        if values["version"] > _VERSION or values["made"].get("drawing", 0) > DRAWING_VERSION:
+            raise ConfigError(
+                f"{folder} holds a stopped run of a newer scenivid: update scenivid, or choose another output"
+            )
+        values = upgrade.upgrade_journal(values)
         segments = [Segment(**segment) for segment in values["pieces"]]
-        resolved = dict(values["settled"])
         boundary = Boundary(**values["at"]) if values["at"] else None
+        return Journal(folder, Fingerprint(**values["made"]), segments, values["settled"], boundary)
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, TypeError, KeyError) as exc:
-        raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc
+    except (OSError, ValueError, TypeError, KeyError, AttributeError) as exc:
+        raise OutputError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc
+
+
+def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
+    """Load the journal in `folder` for a run that continues it; None if there is none.
+
+    Raises:
+        ConfigError: it was written for another source or other settings, or by a newer release.
+        OutputError: it is damaged.
+    """
+    if (journal := load_journal(folder)) is None:
+        return None
+    previous = upgrade.upgrade_fingerprint(journal.fingerprint, fingerprint)
     applied_at_end = ["audio"]
-    if all(segment.sha256 for segment in segments):  # encoded segments hold no metadata, unlike image files
+    if all(segment.sha256 for segment in journal.segments):  # unlike image files, they hold no metadata
         applied_at_end.append("strip_location")
     if changes := previous.differences(fingerprint, ignored=applied_at_end):
         raise _cannot_resume(*changes)
-    for segment in segments:
+    for segment in journal.segments:
         if segment.sha256:  # report damage now, not after the rest has been stylized
             read_index(folder, segment)
-    return Journal(folder, fingerprint, segments, resolved, boundary)
-
-
-def _is_outdated(target: Path, current: Fingerprint, stylizer: Stylizer | None) -> bool:
-    """Whether the finished segments must be rendered again; if so, a warning says why."""
-    previous = interrupted_fingerprint(target)
-    if previous is None or not (feature := upgrade.find_outdated_feature(previous, current, stylizer)):
-        return False
-    _log.warning(
-        "%s was started by an earlier release, which %s differently: "
-        "rendering again from the start, so that it has one consistent look",
-        target.name,
-        feature,
-    )
-    return True
-
-
-def _read_values(folder: Path) -> Any:
-    values = json.loads((folder / _JOURNAL_FILE).read_text(encoding="utf-8"))
-    return upgrade.upgrade_journal(values) if values["version"] == _VERSION else values
+    return replace(journal, fingerprint=fingerprint)
 
 
 def _cannot_resume(*reasons: str) -> ConfigError:
-    return ConfigError(
-        f"this can't be resumed: {'; '.join(reasons)}; restore that, or begin again without --resume (the "
-        "unfinished output is then deleted)"
-    )
+    return ConfigError(f"this can't be resumed: {'; '.join(reasons)}; restore that, or {RESTART_ADVICE}")

@@ -12,9 +12,10 @@ from scenivid.batch.jobs import Job, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
-from scenivid.engine.resume.journal import Journal, open_journal, work_folder
+from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.upgrade import upgrade_fingerprint, upgrade_states
-from scenivid.engine.run import fingerprint_of, settings_for_resume
+from scenivid.engine.resume.work_folder import open_journal, settings_for_resume, work_folder
+from scenivid.engine.run import fingerprint_of
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.lazy import torch

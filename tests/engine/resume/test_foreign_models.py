@@ -17,7 +17,7 @@ from scenivid import ModelCard, Stylizer, StylizeSettings, stylize
 from scenivid.cli import main
 from scenivid.engine import session
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.resume.journal import work_folder
+from scenivid.engine.resume.work_folder import work_folder
 from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.stages.shots import SegmentLengths

@@ -21,7 +21,7 @@ from small_runs import SHORT_PIECES, Stop
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as engine
 from scenivid.engine.resume.fingerprint import Fingerprint
-from scenivid.engine.resume.journal import open_journal, work_folder
+from scenivid.engine.resume.work_folder import open_journal, work_folder
 from scenivid.errors import ConfigError, OutputError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.paths import built_in_dir
@@ -145,15 +145,6 @@ def test_without_resume_a_stop_leaves_nothing(clip: Path) -> None:
     assert sorted(clip.parent.iterdir()) == before
 
 
-def test_what_a_killed_run_left_is_removed_by_a_run_that_doesnt_resume(clip: Path) -> None:
-    output = clip.with_name("out.mp4")
-    stop(clip, output, PLAIN, 12)
-    assert work_folder(output).is_dir()
-    reported: list[int] = []
-    stylize(clip, output, replace(PLAIN, resume=False), lambda done, _: reported.append(done))
-    assert reported[0] == 1 and not work_folder(output).exists()
-
-
 def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
     output, resuming = clip.with_name("out.mp4"), replace(settings, resume=True)
     stop(clip, output, resuming, 12)
@@ -191,7 +182,7 @@ def test_a_damaged_segment_is_reported(clip: Path) -> None:
     content = bytearray(data.read_bytes())
     content[len(content) // 2] ^= 1
     data.write_bytes(content)
-    with pytest.raises(OutputError, match=r"segment 1 has changed.*begin again without resume=True"):
+    with pytest.raises(OutputError, match=r"segment 1 has changed.*begin again with overwrite=True"):
         stylize(clip, output, PLAIN)
     assert not output.exists()
 
@@ -201,7 +192,7 @@ def test_a_lost_segment_is_reported_before_anything_is_stylized(clip: Path) -> N
     stop(clip, output, PLAIN, 12)
     (work_folder(output) / "000001.data").write_bytes(b"")
     stylized: list[int] = []
-    with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again without resume=True"):
+    with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again with overwrite=True"):
         stylize(clip, output, PLAIN, lambda done, total: stylized.append(done))
     assert not stylized
 

@@ -16,7 +16,7 @@ from small_runs import Stop
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
-from scenivid.engine.resume.journal import open_journal
+from scenivid.engine.resume.work_folder import open_journal
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.lazy import torch

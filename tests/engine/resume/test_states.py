@@ -57,7 +57,7 @@ def test_a_file_can_only_instantiate_our_dataclasses(tmp_path: Path, name: str) 
 def test_damage_and_absence_are_clear_errors(tmp_path: Path) -> None:
     (tmp_path / "short").write_bytes(b"\x10\0\0\0")
     for name in ("short", "absent"):
-        with pytest.raises(CheckpointError, match="begin again without --resume"):
+        with pytest.raises(CheckpointError, match="begin again with --overwrite"):
             load_states(tmp_path / name)
 
 

@@ -21,7 +21,7 @@ from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
-from scenivid.errors import OutputError
+from scenivid.errors import RESTART_ADVICE, OutputError
 from scenivid.machine import atomic
 
 
@@ -142,6 +142,4 @@ def _paths(folder: Path, segment: Segment) -> tuple[Path, Path]:
 
 
 def _damage_error(folder: Path, reason: object) -> OutputError:
-    return OutputError(
-        f"the unfinished output in {folder} is damaged ({reason}): begin again without --resume"
-    )
+    return OutputError(f"the unfinished output in {folder} is damaged ({reason}): {RESTART_ADVICE}")
