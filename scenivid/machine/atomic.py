@@ -106,26 +106,33 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
 
 
 @contextlib.contextmanager
-def atomic_write(path: Path) -> Iterator[Path]:
-    """Yield a temporary file that replaces `path` when the block succeeds, and is removed if it fails.
+def replacing(path: Path) -> Iterator[Path]:
+    """Yield a temporary file that replaces `path` when the block succeeds, and is removed if it fails."""
+    part = path.with_name(f".{secrets.token_hex(4)}.part")  # short, since work folders have long paths
+    remove_at_exit(part)
+    try:
+        part.touch(exist_ok=False)
+        yield part
+        sync(part)
+        part.replace(path)
+    finally:
+        discard(part)
 
-    Missing parent folders are created.
+
+@contextlib.contextmanager
+def atomic_write(path: Path) -> Iterator[Path]:
+    """`replacing` for the user's outputs. Missing parent folders are created.
 
     Raises:
         OutputError: the file can't be written.
     """
-    if path.is_dir():
-        raise OutputError(f"{path} can't be written: a folder with this name exists")
     with output_errors(path):
+        if path.exists() and not path.is_file():
+            kind = "folder" if path.is_dir() else "device or a pipe"
+            raise OutputError(f"{path} can't be written: a {kind} with this name exists")
         path.parent.mkdir(parents=True, exist_ok=True)
-    part = create_temp_file(path)
-    try:
-        with output_errors(path):
+        with replacing(path) as part:
             yield part
-            sync(part)
-        publish(part, path, overwrite=True)
-    finally:
-        discard(part)
 
 
 def write_file(path: Path, content: str | bytes) -> None:
@@ -136,13 +143,8 @@ def write_file(path: Path, content: str | bytes) -> None:
 
 def write_json(path: Path, values: object) -> None:
     """Replace an internal JSON file in an existing folder. Unlike `write_file`, it raises `OSError`."""
-    part = path.with_name(f".{secrets.token_hex(4)}.part")  # short, since work folders have long paths
-    try:
+    with replacing(path) as part:
         part.write_text(json.dumps(values), encoding="utf-8")
-        sync(part)
-        part.replace(path)
-    finally:
-        discard(part)
 
 
 def sync(path: Path) -> None:
