@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import sys
 import sysconfig
-from importlib.util import find_spec
 from pathlib import Path
 
 
@@ -28,6 +27,4 @@ def pip_command(arguments: str) -> str:
     if getattr(sys, "frozen", False) or (pip and Path(pip).parent == Path(sysconfig.get_path("scripts"))):
         return f"pip {arguments}"
     python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
-    if find_spec("pip") is None and shutil.which("uv"):
-        return f"uv pip {arguments} --python {python}"
     return f"{python} -m pip {arguments}"

@@ -10,7 +10,6 @@ import logging
 import re
 import tempfile
 from dataclasses import replace
-from http.client import HTTPException
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -96,7 +95,7 @@ def _download(entry: PublishedWeights, path: Path) -> Path:
     _log.warning("downloading %s (%s)", entry.url, entry.licence)
     try:
         retrieve(entry.url, path, max_bytes=_MAX_BYTES)
-    except (HTTPException, OSError, ValueError) as exc:
+    except (OSError, ValueError) as exc:
         reason = failure_reason(exc)
         raise download_error(
             f"can't download {entry.url} ({reason}); download {entry.file} manually and put it "

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable
-from typing import Any
 
 from scenivid.errors import CheckpointError
 
-Urlopen = Callable[..., Any]
-"""`urllib.request.urlopen`, or the `open` of a custom opener."""
+CONNECT_TIMEOUT_S = 12.0
+"""A host counts as unreachable after this. glibc waits 5 s for each name server before it asks the next."""
 _HUB = "https://huggingface.co/"
 _TRUE_VALUES = {"1", "ON", "YES", "TRUE"}
 
@@ -26,12 +24,16 @@ def mirror_url(url: str) -> str:
     return f"{endpoint}/{url.removeprefix(_HUB)}" if endpoint and url.startswith(_HUB) else url
 
 
-def failure_reason(error: Exception) -> str:
-    """Why a request failed, with the remedy if a proxy wants a password."""
-    reason = str(error if hasattr(error, "code") else getattr(error, "reason", error))
-    if re.match(r"(HTTP Error|Tunnel connection failed:) 407", reason):
+def failure_reason(error: Exception | str) -> str:
+    """Shorten an error of Requests, which both pooch and pip use, and add the remedy if it is known."""
+    reason = str(error)
+    if re.search(r"407 Client Error|Tunnel connection failed: 407", reason):
         return "the proxy requires authentication, HTTP 407: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
-    return reason
+    if "CERTIFICATE_VERIFY_FAILED" in reason:
+        return "the server's certificate is not trusted: set REQUESTS_CA_BUNDLE to your network's certificate"
+    if "ConnectionPool(" in reason:
+        return "no connection"
+    return reason.partition(" for url: ")[0]
 
 
 def download_error(message: str, reason: str) -> CheckpointError:

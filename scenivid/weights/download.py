@@ -7,24 +7,23 @@ from __future__ import annotations
 
 import hashlib
 import logging
-import secrets
 import ssl
 import threading
 import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from functools import cache
-from http import HTTPStatus
 from http.client import HTTPException
 from pathlib import Path
 from typing import TypeVar
 from urllib.parse import urlsplit
 
 from scenivid.errors import CheckpointError
-from scenivid.machine import locks
-from scenivid.weights.connection import Urlopen, download_error, failure_reason, mirror_url, offline
+from scenivid.machine import atomic, locks
+from scenivid.weights.connection import CONNECT_TIMEOUT_S, download_error, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
 from scenivid.weights.extras import EXTRAS
 
@@ -32,8 +31,6 @@ _log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-_CONNECT_TIMEOUT_S = 12.0
-"""A host counts as unreachable after this. glibc waits 5 s for each name server before it asks the next."""
 _SILENT_WAIT_S = 1.0
 """A longer wait for a host is announced."""
 _MIN_SHOWN_BYTES = 10_000_000
@@ -157,7 +154,7 @@ def _download(weights: PublishedWeights) -> None:
                 _fetch_first([(f"{weights.url}/{name}", weights.path / name) for name in part.split("|")])
         else:
             retrieve(weights.url, weights.path, weights.sha256)
-    except (OSError, ValueError, HTTPException) as error:
+    except (OSError, ValueError) as error:
         reason = failure_reason(error)
         message = f"{weights.name} could not be downloaded ({reason}); {_advice(weights)}"
         raise download_error(message, reason) from error
@@ -170,8 +167,8 @@ def _fetch_first(choices: Sequence[tuple[str, Path]]) -> None:
     for url, path in choices[:-1]:
         try:
             return retrieve(url, path)
-        except urllib.error.HTTPError as error:
-            if error.code != HTTPStatus.NOT_FOUND:  # a busy server may still have the file
+        except OSError as error:
+            if not str(error).startswith("404 "):  # a busy server may still have the file
                 raise
     retrieve(*choices[-1])
 
@@ -194,23 +191,23 @@ def host_of(weights: PublishedWeights) -> str:
 
 def reachable(host: str) -> bool:
     """Whether anything answers at `host` in time, name resolution and proxies included."""
-    return start_probe(host, None)("model weights")
+    return start_probe(host)()
 
 
 @cache
-def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[str], bool]:
-    """Begin to find out whether a host is `reachable`, so that the waits for several hosts overlap.
+def start_probe(host: str) -> Callable[[], bool]:
+    """Begin to find out whether a host is `reachable`, and return a function that waits for the result.
 
-    Returns:
-        A function that waits for the result. It takes the name of what is to be downloaded, for its message.
+    The waits for several hosts thus overlap. A download's own timeout is no substitute: it applies anew to
+    each address of each host, and not at all to name resolution.
     """
-    deadline = time.monotonic() + _CONNECT_TIMEOUT_S
+    deadline = time.monotonic() + CONNECT_TIMEOUT_S
     answered = threading.Event()
 
     def probe() -> None:
         try:
             request = urllib.request.Request(host, method="HEAD")
-            with (urlopen or urllib.request.urlopen)(request, timeout=_CONNECT_TIMEOUT_S):
+            with urllib.request.urlopen(request, timeout=CONNECT_TIMEOUT_S):
                 answered.set()
         except urllib.error.HTTPError as error:
             error.close()
@@ -224,74 +221,63 @@ def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[str], bool]:
     thread = threading.Thread(target=probe, name="reach", daemon=True)
     thread.start()
 
-    def wait(wanted: str) -> bool:
+    def wait() -> bool:
         if (left_s := deadline - time.monotonic()) > _SILENT_WAIT_S:
             thread.join(_SILENT_WAIT_S)
             if thread.is_alive():
-                _log.info(
-                    "waiting up to %.0f s for %s, to download %s", left_s, urlsplit(host).hostname, wanted
-                )
+                _log.info("waiting up to %.0f s for %s, to download weights", left_s, urlsplit(host).hostname)
         thread.join(max(deadline - time.monotonic(), 0))
         return answered.is_set()
 
     return wait
 
 
-def retrieve(
-    url: str,
-    path: Path,
-    sha256: str = "",
-    max_bytes: int = _MAX_BYTES,
-    urlopen: Urlopen | None = None,
-) -> None:
-    """Download `url` to `path` atomically, checking its length and its checksum.
-
-    `torch.hub.download_url_to_file` has no timeout and accepts a truncated file if there is no checksum, and
-    `huggingface_hub` isn't part of the base installation. Pooch can't check a prefix of a checksum, which
-    is all that torchvision publishes.
-
-    Args:
-        sha256: prefix of the expected SHA-256.
-        max_bytes: size beyond which the download is aborted.
-        urlopen: replaces urllib's, for another proxy or a password.
+def retrieve(url: str, path: Path, sha256: str = "", max_bytes: int = _MAX_BYTES) -> None:
+    """Download `url` to `path` atomically, checking its length and the prefix `sha256` of its checksum.
 
     Raises:
-        OSError: there is no connection, or the file can't be written.
-        HTTPException: the response is interrupted or isn't valid HTTP.
-        ValueError: the file is truncated, too large or damaged.
+        OSError: the request fails, or the file can't be written.
+        ValueError: the file is truncated, damaged or larger than `max_bytes`.
     """
+    import pooch  # slow to import
+
     if offline():
         raise OSError("HF_HUB_OFFLINE is set: nothing is downloaded")
-    digest, size = hashlib.sha256(), 0
     path.parent.mkdir(parents=True, exist_ok=True)
-    partial = path.with_name(f".{path.name[:200]}.{secrets.token_hex(4)}.part")
-    urlopen = urlopen or urllib.request.urlopen
-    try:
-        with urlopen(mirror_url(url), timeout=30) as response, partial.open("xb") as file:
-            expected = int(response.headers.get("Content-Length") or 0)
-            while chunk := response.read(_CHUNK_BYTES):
-                size += len(chunk)
-                if size > max_bytes:
-                    raise ValueError(f"more than {max_bytes} bytes")
-                digest.update(chunk)
-                file.write(chunk)
-                _log_progress(path.name, size - len(chunk), size, expected)
-        if not size or (expected and size != expected):
-            raise ValueError(f"only {size} of {expected or 'some'} bytes were received")
-        if not digest.hexdigest().startswith(sha256):
-            raise ValueError(f"damaged: SHA-256 begins with {digest.hexdigest()[:8]}, not {sha256[:8]}")
-        partial.replace(path)
-    except urllib.error.HTTPError as error:
-        error.close()  # it holds the connection
-        raise
-    finally:
-        partial.unlink(missing_ok=True)
+    # `pooch.retrieve` would make the file unreadable to other users of a shared cache, and it can't check
+    # the prefixes that torchvision publishes.
+    with atomic.replacing(path) as part, ExitStack() as responses:
+        progress = _Progress(path.name, part, max_bytes)
+        hooks = {"response": lambda response, **_: responses.enter_context(response)}  # pooch closes none
+        download = pooch.HTTPDownloader(progress, _CHUNK_BYTES, timeout=30, hooks=hooks)
+        download(mirror_url(url), part, pooch=None)
+        if (size := part.stat().st_size) < max(progress.total, 1):
+            raise ValueError(f"only {size} of {progress.total or 'some'} bytes were received")
+        if not (digest := _sha256(part)).startswith(sha256):
+            raise ValueError(f"damaged: SHA-256 begins with {digest[:8]}, not {sha256[:8]}")
 
 
-def _log_progress(name: str, before: int, done: int, total: int) -> None:
-    """Log a bar at each step of a download, in bytes. The log reaches the terminal and ComfyUI alike."""
-    if total < _MIN_SHOWN_BYTES:
-        return
-    if (steps := _PROGRESS_STEPS * done // total) > _PROGRESS_STEPS * before // total:
-        bar = "####" * steps + "----" * (_PROGRESS_STEPS - steps)
-        _log.info("[%s] %.0f of %.0f MB of %s", bar, done / 1e6, total / 1e6, name)
+@dataclass
+class _Progress:
+    """A progress bar for pooch, in bytes. It writes to the log, which reaches the terminal and ComfyUI."""
+
+    name: str
+    file: Path
+    max_bytes: int
+    total: int = 0
+    done: int = 0
+
+    def update(self, _count: int) -> None:
+        before, self.done = self.done, self.file.stat().st_size  # pooch counts short chunks as whole ones
+        if self.done > self.max_bytes:
+            raise ValueError(f"more than {self.max_bytes} bytes")
+        if self.total < _MIN_SHOWN_BYTES:
+            return
+        if (steps := _PROGRESS_STEPS * self.done // self.total) > _PROGRESS_STEPS * before // self.total:
+            bar = "####" * steps + "----" * (_PROGRESS_STEPS - steps)
+            _log.info("[%s] %.0f of %.0f MB of %s", bar, self.done / 1e6, self.total / 1e6, self.name)
+
+    def close(self) -> None:
+        pass
+
+    reset = close

@@ -102,10 +102,7 @@ def test_an_unusable_gpu_is_recognized_without_importing_torch(
 def test_the_command_installs_into_this_environment(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "executable", "/env/python")
     monkeypatch.setattr(pip.shutil, "which", lambda name: str(tmp_path / name))
-    monkeypatch.setattr(pip, "find_spec", lambda _: object())
     assert nvidia.torch_install_command().startswith("/env/python -m pip install")
-    monkeypatch.setattr(pip, "find_spec", lambda _: None)
-    assert pip.install_command("torch") == 'uv pip install "scenivid[torch]" --python /env/python'
     monkeypatch.setattr(pip.sysconfig, "get_path", lambda _: str(tmp_path))
     assert nvidia.torch_install_command().startswith("pip install")
     monkeypatch.setattr(sys, "frozen", True, raising=False)

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import io
 import urllib.error
 import urllib.request
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any
 
 import cv2
 import numpy as np
@@ -155,15 +154,11 @@ def test_cached_published_weights_need_no_network(offline: Path) -> None:
     assert open_estimator("raft-small", CPU) is not None
 
 
-class _Answer(io.BytesIO):
-    headers: ClassVar[dict[str, str]] = {}
-
-
 def test_a_damaged_download_is_refused_and_leaves_nothing(
     offline: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(download, "reachable", lambda host: True)
-    monkeypatch.setattr(urllib.request, "urlopen", lambda *_, **__: _Answer(b"half a file"))
+    monkeypatch.setattr("pooch.HTTPDownloader.__call__", lambda _, url, file, pooch: file.write_text("half"))
     with pytest.raises(CheckpointError, match="damaged"):
         open_estimator("raft-large", CPU)
     assert not list(offline.rglob("*.p*"))

@@ -94,7 +94,7 @@ def test_every_extra_holds_only_what_its_code_imports() -> None:
     declared = _declared()
     special = {path for rooms in ROOMS.values() for path in _files(*rooms)}
     base = _used(path for path in (ROOT / "scenivid").rglob("*.py"))
-    assert declared[""] <= base
+    assert declared[""] - {"pip"} <= base  # pip runs as a command
     for extra, rooms in ROOMS.items():
         assert declared[extra] <= _used(_files(*rooms)), extra
     assert declared["ffmpeg"] <= _used((ROOT / "integrations" / "ffmpeg").rglob("*.py"))

@@ -7,11 +7,11 @@ import io
 import logging
 import shutil
 import sys
-import urllib.error
 from pathlib import Path
 from typing import Any
 
 import pytest
+import requests
 import torch
 from safetensors.torch import save_file
 
@@ -39,9 +39,9 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
 
     def offline(*_: object, **__: object) -> None:
-        raise urllib.error.URLError("no route to host")
+        raise OSError("no route to host")
 
-    monkeypatch.setattr("urllib.request.urlopen", offline)
+    monkeypatch.setattr("requests.get", offline)
     return tmp_path / "home" / "models"
 
 
@@ -170,10 +170,11 @@ def test_a_file_put_there_is_used(official: Path, home: Path) -> None:
     assert fetch(SHINKAI).name == "scenimefy-shinkai.safetensors"
 
 
-class _Response(io.BytesIO):
-    def __init__(self, content: bytes, announced: int) -> None:
-        super().__init__(content)
-        self.headers = {"Content-Length": str(announced)}
+def _response(content: bytes, announced: int) -> requests.Response:
+    response = requests.Response()
+    response.status_code, response.raw = 200, io.BytesIO(content)
+    response.headers["Content-Length"] = str(announced)
+    return response
 
 
 def test_a_download_is_checked_and_kept(official: Path, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,15 +184,15 @@ def test_a_download_is_checked_and_kept(official: Path, home: Path, monkeypatch:
         (b"<html>moved</html>", 18, "not a safetensors file"),
     ):
         monkeypatch.setattr(
-            "urllib.request.urlopen",
-            lambda *_, part=part, announced=announced, **__: _Response(part, announced),
+            "requests.get",
+            lambda *_, part=part, announced=announced, **__: _response(part, announced),
         )
         with pytest.raises(CheckpointError, match=error):
             fetch(SHINKAI)
         assert not list(home.glob("*"))
-    monkeypatch.setattr("urllib.request.urlopen", lambda *_, **__: _Response(content, len(content)))
+    monkeypatch.setattr("requests.get", lambda *_, **__: _response(content, len(content)))
     path = fetch(SHINKAI)
-    monkeypatch.setattr("urllib.request.urlopen", None)  # a second download would fail
+    monkeypatch.setattr("requests.get", None)  # a second download would fail
     assert fetch(SHINKAI) == path and path.is_file()
 
 

@@ -112,6 +112,19 @@ def test_a_wrong_download_is_never_cached(
     assert fetch_published(weights).read_bytes() == CONTENT
 
 
+def test_a_large_download_shows_its_progress(weights, monkeypatch, caplog):
+    monkeypatch.setattr(download, "_MIN_SHOWN_BYTES", 100)
+    monkeypatch.setattr(download, "_CHUNK_BYTES", 4096)
+    with caplog.at_level("INFO", "scenivid"):
+        fetch_published(weights)
+    assert [message.count("#") for message in caplog.messages] == [0, 4, 8, 12, 16, 20]
+
+
+def test_a_download_has_the_permissions_of_any_new_file(weights, tmp_path):
+    (tmp_path / "other").touch()
+    assert fetch_published(weights).stat().st_mode == (tmp_path / "other").stat().st_mode
+
+
 def test_more_than_the_largest_size_is_given_up(weights: PublishedWeights, tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="more than 1000 bytes"):
         retrieve(weights.url, tmp_path / "x", max_bytes=1000)
