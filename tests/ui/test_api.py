@@ -261,7 +261,7 @@ def test_a_job_of_an_image_produces_an_image(client: TestClient, service: UiServ
     Image.new("RGB", (64, 48), "teal").save(service.sources.folders[0] / "a.png")
     assert client.get("/api/sources?source=a.png").json()["still"] is True
     job = client.post("/api/jobs", json={"source": "a.png"}).json()
-    assert job["result_name"] == "a-scene.png"
+    assert job["result_name"] == "a-anime.png"
     assert client.post("/api/previews", json={"source": "a.png"}).status_code == 422
     wait_until(lambda: client.get(f"/api/jobs/{job['id']}").json()["state"] == "done")
     assert client.post(f"/api/jobs/{job['id']}/flicker").status_code == 422

@@ -37,7 +37,7 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         fields, choices = split_request(body, ("source",))
         source = service.sources.find(user, fields["source"])
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
-        return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files, "style" in body))
+        return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
     @router.post(
         "/estimate",

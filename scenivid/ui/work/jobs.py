@@ -14,7 +14,6 @@ from typing import Any, Literal
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
-from scenivid.options import SCENE_STYLE
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
@@ -94,15 +93,10 @@ class UiJob:
         ]
 
 
-def result_name(source: SourceFile, choices: Choices, names_style: bool = True) -> str:
-    """Return the file name of the result, such as `clip-cel.mp4`; raises as `Choices.output_format`.
-
-    Args:
-        names_style: False if the request had no style. Scripts rely on the name that such a job gets.
-    """
+def result_name(source: SourceFile, choices: Choices) -> str:
+    """Return the file name of the result, such as `clip-cel.mp4`; raises as `Choices.output_format`."""
     stem = Path(clean_name(source.title)).stem
-    style = choices.style if names_style or choices.painted else SCENE_STYLE
-    return f"{stem}-{style}{FORMATS[choices.output_format(source.still)][0]}"
+    return f"{stem}-{choices.style}{FORMATS[choices.output_format(source.still)][0]}"
 
 
 class JobStore:

@@ -61,7 +61,6 @@ class Queue(ChildRunner):
         choices: Choices,
         keyframes: tuple[Path, ...] = (),
         files: Files = NO_FILES,
-        names_style: bool = True,
     ) -> UiJob:
         """Queue a job; `keyframes` and `files` are the files of the uploads that `choices` names.
 
@@ -77,7 +76,7 @@ class Queue(ChildRunner):
             number = max((job.number for job in earlier), default=0) + 1
             if source.duration is not None and (choices.start or 0) >= source.duration:
                 raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
-            name = result_name(source, choices, names_style)
+            name = result_name(source, choices)
             name = unique_names([*{job.result for job in earlier}, name])[-1]
             job = UiJob(
                 new_id(), user, number, source.name, source.path, source.title, source.still, choices,
