@@ -72,7 +72,7 @@ class Choices(_StyleOptions):
     start: float | None = None
     duration: float | None = None
     format: str | None = None
-    """One of `FORMATS`; None means mp4 for a video and png for an image."""
+    """One of `FORMATS`; None means mp4 for a video and png for an image. See `SourceFile.with_format`."""
     on_error: str = StylizeSettings.on_error
     painted: tuple[str, ...] | None = None
     """Upload names of painted keyframes, which replace `style`. `NAME@SECONDS` binds one to a frame."""

@@ -273,6 +273,7 @@ class UiService:
         """Return the equivalent command line, with the user's file names instead of the server's paths."""
         source = self.sources.find(user, name)
         title = source.title if name.startswith(UPLOAD) else str(source.path)
+        choices = source.with_format(choices)
         files = self.files(user, choices)
         return {"command": choices.command(title, result_name(source, choices), source.still, files)}
 

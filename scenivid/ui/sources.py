@@ -20,6 +20,7 @@ from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
+from scenivid.video.transparency import is_transparent
 
 PART = ".part"
 MAX_CUT_SEARCH_S = 30.0
@@ -51,6 +52,8 @@ class SourceFile:
     hdr: bool = False
     reading: ReadSettings = _DEFAULT_READING
     """How the job of a request would read it."""
+    transparent: bool = False
+    """Whether it is a video with transparency."""
 
     @classmethod
     def from_info(
@@ -61,8 +64,15 @@ class SourceFile:
         duration = None if still or info.duration is None else float(info.duration)
         size, rate_hz = (info.width, info.height), float(info.rate_hz)
         return cls(
-            name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, reading
-        )
+            name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, reading,
+            transparent=not still and is_transparent(info),
+        )  # fmt: skip
+
+    def with_format(self, choices: Choices) -> Choices:
+        """Return `choices` with a format that keeps the transparency, unless they name one."""
+        if choices.format is not None or not self.transparent:
+            return choices
+        return replace(choices, format="mov-prores" if self.hdr and choices.hdr == "keep" else "webm")
 
     def find_poster_time(self) -> float:
         """As `poster_at`, and 0 for an image."""

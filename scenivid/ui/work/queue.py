@@ -76,6 +76,7 @@ class Queue(ChildRunner):
             number = max((job.number for job in earlier), default=0) + 1
             if source.duration is not None and (choices.start or 0) >= source.duration:
                 raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
+            choices = source.with_format(choices)
             name = result_name(source, choices)
             name = unique_names([*{job.result for job in earlier}, name])[-1]
             job = UiJob(

@@ -30,6 +30,7 @@ export interface ApiSource {
   duration: number | null;
   still: boolean;
   hdr: boolean;
+  transparent: boolean;
   poster: number;
 }
 
@@ -136,6 +137,7 @@ export function toSource({
   duration,
   still,
   hdr,
+  transparent,
   poster,
 }: ApiSource): Source {
   const rate = rate_hz || 24;
@@ -146,6 +148,7 @@ export function toSource({
     height,
     rate,
     hdr,
+    transparent,
     poster,
     isImage: still,
     frames: still ? 1 : (frames ?? Math.max(1, Math.round((duration ?? 0) * rate))),

@@ -60,6 +60,8 @@ export interface Source {
   frames: number;
   isImage: boolean;
   hdr?: boolean;
+  /** Whether it is a video with transparency, whose default format is WebM. */
+  transparent?: boolean;
   /** The time to show first. */
   poster?: number;
   /** Shown below the preview, in the user's language. */

@@ -461,7 +461,7 @@ function Advanced() {
           <label for={id}>{t("format")}</label>
           <select
             id={id}
-            value={settings.value[format] ?? formats[0]}
+            value={settings.value[format] ?? (of?.transparent ? "webm" : formats[0])}
             onChange={event => setOptions({ [format]: event.currentTarget.value })}
           >
             {formats.map(name => (

@@ -194,7 +194,8 @@ export function trimTo(first: number, end: number, of: Source): Trim {
 export function optionsOf(one: Clip | undefined, shared = settings.value): Options {
   const { styles } = capabilities.value,
     isImage = one?.source?.isImage,
-    format = isImage ? shared.picture : shared.format;
+    format = isImage ? shared.picture : shared.format,
+    isDefaultFormat = !one?.source?.transparent && (format === "mp4" || format === "png");
   const painted = one?.painted?.active || one?.painted?.keyframes?.transparent ? one.painted.images : null;
   const chosen = one?.painted?.active ? undefined : (styles.find(({ name }) => name === shared.style) ?? styles[0]);
   const style = chosen?.name ?? "painted",
@@ -208,7 +209,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     start: one?.start ?? null,
     duration: one?.duration ?? null,
     paint: Number(shared.paint) || shared.paint,
-    format: format === "mp4" || format === "png" ? null : format,
+    format: isDefaultFormat ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null,
     ...(isImage && { twos: null, quality: null }),
     character: drawsCels({ ...shared, style }) ? character : withoutPaints(character),
