@@ -2,16 +2,19 @@
 
 States hold None, numbers, strings, tuples, lists, mappings, scenivid's dataclasses, tensors and arrays.
 Tensors and arrays go into a safetensors file, and the rest into its header as JSON. Nothing is unpickled.
+A dataclass is stored under its name and its field names, without its module, so it can move to another file.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import json
+import re
 import sys
 from collections.abc import Mapping
+from functools import cache
+from importlib import import_module
 from pathlib import Path
-from pkgutil import resolve_name
 from typing import Any
 
 import numpy as np
@@ -22,46 +25,22 @@ from scenivid.errors import RESTART_ADVICE, CheckpointError
 from scenivid.machine.lazy import torch
 
 _HEADER_KEY = "structure"
-_CLASSES = {
-    "Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
-    "Moments": "scenivid.styles.translator.norms.Moments",
-    "Planes": "scenivid.imaging.planes.Planes",
-    "ToneMap": "scenivid.stages.stylize.palette_transfer.ToneMap",
-    "Watched": "scenivid.stages.stylize.guard.GuardState",
-    "Cloud": "scenivid.effects.sky.clouds.Cloud",
-    "Layout": "scenivid.effects.sky.layout.SkyLayout",
-    "Pose": "scenivid.effects.sky.pose.CameraPose",
-    "Presence": "scenivid.effects.sky.presence.Presence",
-    "Shot": "scenivid.effects.sky.layer.SkyState",
-    "Tracking": "scenivid.effects.sky.tracking.Tracking",
-    "Anchor": "scenivid.effects.textures.anchors.Anchor",
-    "Carry": "scenivid.effects.textures.layer.TextureState",
-    "_Shot": "scenivid.stages.stylize.palette_transfer.PaletteState",
-    "_Smoothed": "scenivid.styles.translator.stylizer._SmoothedMoments",
-    "scenivid.imaging.drawing.pen.Pen": "scenivid.anime.drawing.pen.StrokeField",
-    "scenivid.effects.people.expression.Expression": "scenivid.perception.faces.expression.Expression",
-    "scenivid.effects.people.face.Face": "scenivid.perception.faces.face.Face",
-    "scenivid.effects.people.fader.Fader": "scenivid.perception.faces.fader.Fader",
-    "scenivid.effects.people.head.HeadGrid": "scenivid.perception.faces.head.HeadGrid",
-    "scenivid.effects.people.tracking.FaceTrack": "scenivid.perception.faces.tracking.FaceTrack",
-    "scenivid.effects.people.traits.FaceTraits": "scenivid.perception.faces.traits.FaceTraits",
-    "scenivid.effects.people.visibility.Visibility": "scenivid.perception.faces.visibility.Visibility",
+_ROOT = Path(__file__).parents[3]
+_PACKAGES = ("anime", "effects", "engine", "imaging", "motion", "perception", "stages", "styles")
+"""The packages whose dataclasses a state may hold."""
+_DATACLASS = re.compile(r"^@dataclass.*\nclass (\w+)", re.MULTILINE)
+_RENAMED_CLASSES = {
+    "Carry": "TextureState",
+    "Layout": "SkyLayout",
+    "Memory": "DeflickerState",
+    "Pen": "StrokeField",
+    "Pose": "CameraPose",
+    "Shot": "SkyState",
+    "Watched": "GuardState",
+    "_Shot": "PaletteState",
+    "_Smoothed": "_SmoothedMoments",
 }
-"""Dataclasses that are stored under a fixed name, so that they can move; any other is stored by its path.
-Their fields are stored keys too."""
-_FORMER_FIELDS = {"Presence": {"probability": "shown", "latest": "estimate"}}
-"""The keys that earlier releases stored for fields of those classes, and the current ones."""
-_MOVED_PACKAGES = {
-    "scenivid.effects.character_choices.": "scenivid.anime.character_choices.",
-    "scenivid.effects.people.": "scenivid.anime.faces.",
-    "scenivid.imaging.drawing.": "scenivid.anime.drawing.",
-    "scenivid.keyframes.rendering.": "scenivid.keyframe_rendering.",
-    "scenivid.stages.colour_memory.light_steps.Recent": "scenivid.stages.colour_memory.light_response.Recent",
-    "scenivid.stages.persons.": "scenivid.anime.paints.",
-}
-"""The beginnings of the paths that earlier releases stored, and the current ones."""
-_UNMOVED = ("scenivid.effects.people.layer.", "scenivid.stages.persons.stage.")
-_STORED_NAMES = {name: stored for stored, name in _CLASSES.items()}
+"""The names that earlier releases stored, and the current ones."""
 
 
 def save_states(states: object, path: Path) -> None:
@@ -113,10 +92,8 @@ def _pack(value: Any, tensors: dict[str, Any]) -> Any:
     if isinstance(value, Mapping):
         return {"mapping": [[key, _pack(item, tensors)] for key, item in value.items()]}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        cls = type(value)
-        path = f"{cls.__module__}.{cls.__qualname__}"
         fields = {item.name: _pack(getattr(value, item.name), tensors) for item in dataclasses.fields(value)}
-        return {"class": _STORED_NAMES.get(path, path), "fields": fields}
+        return {"class": type(value).__name__, "fields": fields}
     raise TypeError(f"a state can't hold a {type(value).__name__}")
 
 
@@ -146,20 +123,28 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
         return [_unpack(item, tensors) for item in value["list"]]
     if "mapping" in value:
         return {key: _unpack(item, tensors) for key, item in value["mapping"]}
-    cls = _class(value["class"])
-    renamed = _FORMER_FIELDS.get(cls.__name__, {})
-    return cls(**{renamed.get(key, key): _unpack(item, tensors) for key, item in value["fields"].items()})
+    fields = {key: _unpack(item, tensors) for key, item in value["fields"].items()}
+    return _find_class(value["class"], set(fields))(**fields)
 
 
-def _class(name: str) -> type[Any]:
-    """Look up a stored class name. A crafted file can't name anything but a dataclass of this package."""
-    path = _CLASSES.get(name.rpartition(":")[2], name.replace(":", "."))  # "module:Class" is accepted too
-    if not path.startswith("scenivid."):
-        raise ValueError(f"{name} is not a scenivid class")
-    for former, current in _MOVED_PACKAGES.items():
-        if not path.startswith(_UNMOVED):
-            path = path.replace(former, current)
-    cls = resolve_name(":".join(path.rsplit(".", 1)))
-    if not (isinstance(cls, type) and dataclasses.is_dataclass(cls)):
-        raise ValueError(f"{name} is not a dataclass")
-    return cls
+def _find_class(stored: str, keys: set[str]) -> type[Any]:
+    """Find a dataclass by its name and its fields. A crafted file can name nothing but one of ours."""
+    name = re.split(r"[.:]", stored)[-1]  # earlier releases stored its module too
+    for current in name, _RENAMED_CLASSES.get(name, ""):
+        for module in _index_dataclasses().get(current, ()):
+            cls: type[Any] = getattr(import_module(module), current)
+            if keys <= {item.name for item in dataclasses.fields(cls)}:
+                return cls
+    raise ValueError(f"no class {stored} has the fields {', '.join(sorted(keys))}")
+
+
+@cache
+def _index_dataclasses() -> dict[str, list[str]]:
+    """List the modules that define a dataclass of each name. Importing them all would load PyTorch."""
+    modules: dict[str, list[str]] = {}
+    for package in _PACKAGES:
+        for file in sorted((_ROOT / "scenivid" / package).rglob("*.py")):
+            module = ".".join(file.relative_to(_ROOT).with_suffix("").parts)
+            for name in _DATACLASS.findall(file.read_text(encoding="utf-8")):
+                modules.setdefault(name, []).append(module)
+    return modules

@@ -3,6 +3,12 @@
 from __future__ import annotations
 
 import json
+import pkgutil
+import shutil
+import subprocess
+import sys
+from dataclasses import fields, is_dataclass
+from importlib import import_module
 from pathlib import Path
 
 import numpy as np
@@ -10,8 +16,11 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
+import scenivid
+from scenivid.engine.resume import states as states_file
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import CheckpointError
+from scenivid.motion.handover import Handover
 from scenivid.styles.translator.layerwise import Moments
 
 
@@ -61,14 +70,32 @@ def test_damage_and_absence_are_clear_errors(tmp_path: Path) -> None:
             load_states(tmp_path / name)
 
 
-def test_a_sky_opens_with_the_field_names_of_earlier_releases(tmp_path: Path) -> None:
-    fields = {"stirred": None, "age": 3, "sure": True, "accepted": True, "doubt_s": 0.0, "opacity": 1.0}
-    fields |= {"probability": {"array": "filtered"}, "latest": {"array": "observed"}}
-    structure = json.dumps({"class": "Presence", "fields": fields})
-    masks = {"filtered": torch.zeros(2, 2), "observed": torch.ones(2, 2)}
-    save_file(masks, tmp_path / "s", {"structure": structure})
-    presence = load_states(tmp_path / "s")
-    assert (presence.shown == 0).all() and (presence.estimate == 1).all() and presence.age == 3
+def test_a_state_opens_after_its_class_has_moved(tmp_path):
+    """The file is read by a copy of the package in which the class's module has another name."""
+    save_states(Handover(), tmp_path / "s")
+    assert b"scenivid" not in (tmp_path / "s").read_bytes()
+    ignored = shutil.ignore_patterns("weights", "__pycache__", "ui")
+    package = shutil.copytree(Path(scenivid.__file__).parent, tmp_path / "scenivid", ignore=ignored)
+    (package / "motion" / "handover.py").rename(package / "stages" / "moved.py")
+    code = "from scenivid.engine.resume.states import load_states; print(type(load_states('s')).__module__)"
+    done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True)
+    assert done.stdout.strip() == "scenivid.stages.moved", done.stderr
+
+
+@pytest.mark.parametrize("name", ["scenivid.motion.handover.Handover", "scenivid.former.place:Handover"])
+def test_a_class_that_an_earlier_release_stored_by_its_path_is_found(tmp_path, name):
+    save_file({}, tmp_path / "s", {"structure": json.dumps({"class": name, "fields": {}})})
+    assert isinstance(load_states(tmp_path / "s"), Handover)
+
+
+def test_every_dataclass_is_found_by_its_name_and_its_fields():
+    """If this fails for two classes of one name, rename the newer one."""
+    for package in states_file._PACKAGES:
+        path = import_module(f"scenivid.{package}").__path__
+        for found in pkgutil.walk_packages(path, f"scenivid.{package}."):
+            for cls in vars(import_module(found.name)).values():
+                if isinstance(cls, type) and is_dataclass(cls) and cls.__module__ == found.name:
+                    assert states_file._find_class(cls.__name__, {one.name for one in fields(cls)}) is cls
 
 
 @pytest.mark.parametrize("kind", [float, np.float32, np.float64, int, np.int64, bool, np.bool_])
