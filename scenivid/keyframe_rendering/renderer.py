@@ -73,7 +73,6 @@ class KeyframeRenderer:
         self._read_frame = lru_cache(6)(storage.read_tracked_frame)
         self._read_exemplar = lru_cache(8)(storage.read_exemplar)
         self._read_regressor = lru_cache(4)(storage.read_regressor)
-        storage.upgrade_archive(path)
         with storage.open_archive(path) as entries:
             self._order, self._intervals = entries["order"], entries["shots"]
             self._seconds = np.array([float(Fraction(str(time))) for time in entries["times"]])

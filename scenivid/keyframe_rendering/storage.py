@@ -27,7 +27,7 @@ from numpy.typing import NDArray
 from scenivid.errors import CheckpointError
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
-from scenivid.keyframe_rendering.correspondences import Correspondences, identity_map
+from scenivid.keyframe_rendering.correspondences import Correspondences
 from scenivid.keyframe_rendering.coverage import KEYFRAMES_ENTRY, Keyframes
 from scenivid.keyframe_rendering.redraw import Exemplar
 from scenivid.keyframe_rendering.regression import ColourRegressor
@@ -205,25 +205,6 @@ def read_regressor(path: Path) -> ColourRegressor | None:
     with open_archive(path) as entries:
         arrays = [entries[name] for name in sorted(entries) if name.startswith("model")]
     return ColourRegressor(tuple(arrays[1:]), arrays[0]) if arrays else None
-
-
-def upgrade_archive(path: Path) -> None:
-    """Convert a file of the first releases, which holds only keyframes, in place; other files are left alone.
-
-    Raises:
-        CheckpointError: the file is missing or damaged.
-    """
-    frames, paintings = list[TrackedFrame](), list[Bitmap]()
-    with open_archive(path) as entries:
-        while (name := f"before{len(frames)}") in entries:
-            number, source = len(frames), entries[name]
-            size = tracking_size(*source.shape[:2])
-            frames.append(
-                TrackedFrame(Fraction(number), number, rescale(source, size), identity_map(size, number))
-            )
-            paintings.append(entries[f"after{number}"])
-    if frames:
-        save_interval(paintings, frames, path)
 
 
 def index_thumbnail(image: Bitmap) -> Bitmap:

@@ -69,16 +69,6 @@ def test_a_frame_from_elsewhere_is_recognised_by_what_it_shows(tmp_path: Path) -
     assert relative_error(KeyframeRenderer(file).render_planes(CAMERA[1], Fraction(9)), 1) < 0.15
 
 
-def test_a_file_of_an_earlier_version_opens(tmp_path: Path) -> None:
-    known = np.ones(SIZE, np.bool_)
-    np.savez(tmp_path / "keys.npz", before0=FRAMES[0], after0=painting(0), known0=known)
-    for _ in range(2):
-        assert (
-            relative_error(KeyframeRenderer(tmp_path / "keys.npz").render_planes(CAMERA[2], Fraction(7)), 2)
-            < 0.15
-        )
-
-
 def test_a_missing_or_damaged_file_says_what_to_do(tmp_path: Path) -> None:
     (tmp_path / "interval.npz").write_bytes(b"PK nothing")
     for name in ("interval.npz", "none.npz"):
