@@ -25,7 +25,7 @@ _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNO
 
 
 def cache_dir() -> Path:
-    """The folder for downloads and caches: `$SCENIVID_HOME`, or the system's cache directory.
+    """The folder for what can be downloaded or made again: `$SCENIVID_HOME`, or the system's cache directory.
 
     That is `$XDG_CACHE_HOME/scenivid` or `~/.cache/scenivid` on Linux, `~/Library/Caches/scenivid` on macOS,
     and a folder in `%LOCALAPPDATA%` on Windows.

@@ -11,7 +11,7 @@ from scenivid.machine.arguments import describe_value
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import is_reserved_name
 from scenivid.options import EMPTY_STYLE
-from scenivid.styles.paths import built_in_dir, earlier_versions_dir, installed_file, model_dirs, style_files
+from scenivid.styles.paths import built_in_dir, earlier_versions_dir, installed_file, models_dir, style_files
 from scenivid.weights.catalogue import SHINKAI
 from scenivid.weights.entry import PublishedWeights
 
@@ -36,7 +36,7 @@ def canonical_name(style: object) -> str:
         return name_or_path
     if (path := resolve_unicode_form(Path(name_or_path))).is_file():
         return name_or_path if name_or_path.islower() and path == Path(name_or_path) else str(path)
-    folders = (built_in_dir(), earlier_versions_dir(), *model_dirs())
+    folders = (built_in_dir(), earlier_versions_dir(), models_dir())
     known = ["none", *(path.stem for folder in folders for path in folder.glob("*.safetensors"))]
     known += [*style_files(), *(entry.name for entry in PUBLISHED_STYLES)]
     matches = [name for name in known if name.lower() == name_or_path.lower()]

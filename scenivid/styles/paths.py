@@ -7,33 +7,26 @@ from pathlib import Path
 from scenivid import weights
 from scenivid.errors import CheckpointError
 from scenivid.machine import paths
+from scenivid.styles.migration import move_out_of_cache
 from scenivid.styles.presets import built_in
 from scenivid.styles.style_file import StyleFile, is_style_file, read_style
 
 
 def models_dir() -> Path:
     """The folder in which learned, imported and downloaded styles are installed."""
-    return paths.data_dir() / "models"
-
-
-def model_dirs() -> list[Path]:
-    """The folders of installed styles, by precedence. Earlier releases installed them in the cache."""
-    return list(dict.fromkeys([models_dir(), paths.cache_dir() / "models"]))
+    folder = paths.data_dir() / "models"
+    move_out_of_cache(folder)
+    return folder
 
 
 def installed_file(filename: str) -> Path:
     """The path of an installed file, or the path at which it would be installed."""
-    paths = [folder / filename for folder in model_dirs()]
-    return next((path for path in paths if path.is_file()), paths[0])
+    return models_dir() / filename
 
 
 def installed_files(suffix: str) -> list[Path]:
-    """The installed files with this suffix, except those shadowed by a file of the same name."""
-    files: list[Path] = []
-    for folder in model_dirs():
-        taken = {file.name.lower() for file in files}
-        files += [file for file in sorted(folder.glob(f"*{suffix}")) if file.name.lower() not in taken]
-    return files
+    """The installed files with this suffix."""
+    return sorted(models_dir().glob(f"*{suffix}"))
 
 
 def built_in_dir() -> Path:
@@ -83,7 +76,7 @@ def resolve_style_file(style: str) -> StyleFile:
     files = _files_named(style)
     if not files or names_file(style):
         return StyleFile(style)
-    if files[0].parent not in model_dirs() and find_weights(style) not in (None, _built_in_weights(style)):
+    if files[0].parent != models_dir() and find_weights(style) not in (None, _built_in_weights(style)):
         return StyleFile(style)  # the folder of a training run
     return read_style(files[0], _files_named)
 
@@ -139,7 +132,7 @@ def find_weights(name_or_path: str) -> Path | None:
 
 
 def _named_weights(name: str) -> Path | None:
-    folders = (built_in_dir(), earlier_versions_dir(), *model_dirs())
+    folders = (built_in_dir(), earlier_versions_dir(), models_dir())
     paths = (folder / f"{name}.safetensors" for folder in folders)
     return next((path for path in paths if path.is_file()), None)
 

@@ -73,7 +73,7 @@ def entries(plugins: bool = True) -> list[StyleEntry]:
         except (CheckpointError, ConfigError) as exc:
             _log.warning("%s", exc)
             continue
-        default = "installed" if file.parent in paths.model_dirs() else "preset"
+        default = "installed" if file.parent == paths.models_dir() else "preset"
         origin = by_name[name].place if name in by_name else default
         path = file if style.base == "none" else paths.find_local(name)
         by_name[name] = StyleEntry(name, origin, card, path)
@@ -360,7 +360,7 @@ def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     try:
         return load_checkpoint(path)
     except CheckpointError as exc:
-        if published is None or path.parent not in paths.model_dirs():
+        if published is None or path.parent != paths.models_dir():
             raise
         _log.warning("%s; downloading it again", exc)
     return load_checkpoint(fetch(published, force=True))

@@ -76,7 +76,7 @@ def test_presets_give_defaults_that_options_override():
 
 
 def test_a_users_style_keeps_a_name_that_a_preset_has_now(tmp_path, style, monkeypatch):
-    monkeypatch.setattr(paths.paths, "cache_dir", lambda: tmp_path)
+    monkeypatch.setattr(paths.paths, "data_dir", lambda: tmp_path)
     (tmp_path / "models").mkdir()
     own = shutil.copy(style, tmp_path / "models" / "dusk.safetensors")
     assert zoo.find("dusk") == paths.find_local("dusk") == own

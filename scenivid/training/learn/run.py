@@ -31,7 +31,7 @@ from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.licensing import licence_fields
 from scenivid.styles.names import canonical_name, check_name
-from scenivid.styles.paths import installed_file, models_dir
+from scenivid.styles.paths import installed_file
 from scenivid.styles.zoo import entries
 from scenivid.training.learn.data import (
     LearningData,
@@ -276,7 +276,7 @@ def install(style: Path, name: str) -> None:
     present = installed_file(f"{name}.safetensors")
     if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
         raise ConfigError(f"{present} was not created by `styles learn`: choose another --name")
-    write_file(models_dir() / present.name, style.read_bytes())
+    write_file(present, style.read_bytes())
 
 
 def learn_style_from_pairs(
