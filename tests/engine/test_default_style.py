@@ -199,14 +199,15 @@ def test_a_stopped_run_keeps_its_default_unless_a_style_is_named(clip, tmp_path,
 
 @pytest.mark.parametrize(
     ("options", "name", "style"),
-    [("--resume", "aozora", "aozora"), ("", "scene", "anime"), ("--resume --style anime", "anime", "anime")],
+    [("--resume", None, "aozora"), ("", "anime", "anime"), ("--resume --style anime", "anime", "anime")],
 )
-def test_a_stopped_run_without_an_output_name_is_found(clip, monkeypatch, options, name, style):
-    stop(clip, clip.with_name("in-aozora.mp4"), "aozora")
+@pytest.mark.parametrize("former", ["aozora", "scene"])
+def test_a_stopped_run_without_an_output_name_is_found(clip, monkeypatch, options, name, style, former):
+    stop(clip, clip.with_name(f"in-{former}.mp4"), "aozora")
     monkeypatch.setattr(stylize, "render_video", render := Mock())
     stylize.command.main([str(clip), *options.split()], standalone_mode=False)
     _, output, settings = render.call_args.args
-    assert (output.name, settings_for_resume(output, settings).style) == (f"in-{name}.mp4", style)
+    assert (output.name, settings_for_resume(output, settings).style) == (f"in-{name or former}.mp4", style)
 
 
 @pytest.mark.parametrize(

@@ -92,8 +92,7 @@ def command(
     """Stylize a video, an image or an image sequence.
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
-    next to INPUT, or to an image if INPUT is one. Without --style, it is named NAME-scene. Audio and
-    subtitles are kept.
+    next to INPUT, or to an image if INPUT is one. Audio and subtitles are kept.
     """
     settings = settings_from(options)
     if output is None:
@@ -107,16 +106,14 @@ def command(
 
 
 def _name_output(source: Path, settings: Any) -> Path:
-    """Without a style, the output has the name on which scripts rely, or that of a stopped run."""
+    """A stopped run without a style may be named after a former default style."""
     from scenivid.engine.resume.work_folder import interrupted_fingerprint
 
-    output = default_output(
-        source, SCENE_STYLE if settings.look.is_default else settings.style, settings.codec
-    )
-    if not (settings.resume and settings.look.is_default) or interrupted_fingerprint(output):
+    output = default_output(source, settings.style, settings.codec)
+    if not (settings.resume and settings.look.is_default):
         return output
-    former = default_output(source, PLAIN_STYLE, settings.codec)
-    return former if interrupted_fingerprint(former) else output
+    former = [default_output(source, style, settings.codec) for style in (SCENE_STYLE, PLAIN_STYLE)]
+    return next(filter(interrupted_fingerprint, [output, *former]), output)
 
 
 def _with_keyframes(
