@@ -207,7 +207,7 @@ def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems have other folders")
-def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
+def test_styles_are_installed_as_user_data_and_moved_out_of_the_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cache = tmp_path / "cache" / "scenivid" / "models"
@@ -216,16 +216,13 @@ def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
     monkeypatch.delenv("SCENIVID_HOME")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "data"))
-    assert zoo.installed() == ["old", "anime"] and zoo.find("ANIME") == cache / "old.safetensors"
+    data = tmp_path / "data" / "scenivid" / "models"
+    assert zoo.installed() == ["old", "anime"] and zoo.find("ANIME") == data / "old.safetensors"
+    assert not cache.exists()
 
     (tmp_path / "anime.toml").write_text('base = "old"\nglow = 0.9')
     install_style(tmp_path / "anime.toml")
-    import_checkpoint(cache / "old.safetensors")
-    data = tmp_path / "data" / "scenivid" / "models"
-    for _ in ("with the cache", "after it was emptied"):
-        assert zoo.installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
-        assert zoo.find("anime") == data / "old.safetensors"
-        shutil.rmtree(cache, ignore_errors=True)
+    assert zoo.installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
 
 
 def test_a_style_with_effects_names_their_models():
