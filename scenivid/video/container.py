@@ -215,7 +215,8 @@ def too_large_error(path: Path, width: int, height: int, max_pixels: int) -> Inp
 def decoder_of(stream: VideoStream) -> VideoCodecContext:
     """Decoder for `stream`: libvpx for VP8 and VP9 with transparency, which FFmpeg's own decoders drop."""
     name = {"vp8": "libvpx", "vp9": "libvpx-vp9"}.get(stream.codec_context.name)
-    if name is None or stream.metadata.get("alpha_mode") != "1" or name not in av.codecs_available:
+    tags = {key.lower(): value for key, value in stream.metadata.items()}  # a copied tag is in upper case
+    if name is None or tags.get("alpha_mode") != "1" or name not in av.codecs_available:
         return stream.codec_context
     context = av.CodecContext.create(name, "r")
     assert isinstance(context, VideoCodecContext)
