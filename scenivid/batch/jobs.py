@@ -21,9 +21,10 @@ from scenivid.batch.records import (
     record_path,
     write_record,
 )
-from scenivid.batch.sources import SkippedPath, find_sources, keep_separate_images, outputs_for
+from scenivid.batch.sources import SkippedPath, find_sources, free_path, keep_separate_images, outputs_for
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
+from scenivid.engine.alpha_format import keep_transparency
 from scenivid.engine.default_style import resolve_default, with_default
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.resume import upgrade
@@ -98,7 +99,7 @@ def find_jobs(
     """Create a job for every video, image sequence and image under `source`, mirrored under `output`.
 
     `sources.find_sources` describes how files are classified. No two jobs have the same output. Codec
-    settings apply to videos only; images keep their formats.
+    settings apply to videos only; images keep their formats. A transparent source gets one with alpha.
 
     Args:
         kind: whether the images in a folder are a sequence ('frames') or separate ('pictures'); 'auto'
@@ -131,10 +132,33 @@ def find_jobs(
     for_sequence = replace(for_video, codec=None, crf=None, preset=None, pixel_format=None, audio="auto")
     for_image = replace(for_sequence, hdr="sdr", encoder="auto")
     by_kind = {"video": for_video, "sequence": for_sequence, "image": for_image}
-    return [
+    jobs = [
         Job(item.path, target, by_kind[item.kind], output / RECORDS_FOLDER)
         for item, target in zip(sources, outputs_for(sources, source, output), strict=True)
     ]
+    taken = {path for job in jobs for path in (job.output, *job.output.parents)}
+    return [_with_transparency(job, taken) for job in jobs]
+
+
+def _with_transparency(job: Job, taken: set[Path]) -> Job:
+    """Give a job a format that keeps its source's alpha, unless it has earlier work in its present format.
+
+    Args:
+        taken: the outputs of all jobs, and their folders. A new output is added.
+    """
+    if job.source.is_dir():  # its frames keep their format
+        return job
+    output, settings = keep_transparency(job.source, job.output, job.settings)
+    if output != job.output:
+        output = free_path(job.output.with_name(job.source.name), output.suffix, taken)
+        taken.add(output)
+    transparent = replace(job, output=output, settings=settings)
+    if transparent == job:
+        return job
+    if (previous := _previous_fingerprint(transparent)) is not None:
+        return transparent if previous.settings.get("codec") == settings.codec else job
+    has_output = job.output.exists() and not settings.overwrite
+    return job if has_output or _previous_fingerprint(job) else transparent
 
 
 def prepare_output_folder(output: Path) -> None:

@@ -292,9 +292,9 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
     for item, target in mirrored:
         if target not in unchanged:
             if item.kind == "sequence":
-                target = _free_path(target / "frames", "", taken)
+                target = free_path(target / "frames", "", taken)
             else:
-                target = _free_path(target, ".png" if item.kind == "image" else ".mp4", taken)
+                target = free_path(target, ".png" if item.kind == "image" else ".mp4", taken)
             taken.add(target)
         targets.append(target)
     return targets
@@ -322,7 +322,7 @@ def keep_separate_images(sources: Sequence[BatchSource], source: Path, output: P
     return kept
 
 
-def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:
+def free_path(path: Path, suffix: str, taken: set[Path]) -> Path:
     """For a.avi and the suffix .mp4, return the first of a.mp4, a.avi.mp4, a.avi.3.mp4, … that is free."""
     numbered = (path.with_name(f"{path.name}.{number}{suffix}") for number in count(3))
     candidates = chain([path.with_suffix(suffix), path.with_name(path.name + suffix)], numbered)

@@ -149,7 +149,7 @@ class Case(NamedTuple):
         assert len(frames) == len(shown)
         scale = 0.75 if self.extra == "size" else 1
         assert np.abs(frames.shape[1:3] - scale * np.array(shown.shape[1:3])).max() <= 1
-        if self.input == "alpha" and self.output not in ("mp4", "gif", "y4m") and self.entry != "batch":
+        if self.input == "alpha" and self.output not in ("mp4", "gif", "y4m"):
             assert frames[:, :, :4, 3].max() < 8 and frames[:, :, 12:, 3].min() > 247
         for frame, original in zip(frames, shown, strict=True):
             assert np.corrcoef(_structure(frame), _structure(original))[0, 1] > 0.5

@@ -92,28 +92,30 @@ def command(
     """Stylize a video, an image or an image sequence.
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
-    next to INPUT, or to an image if INPUT is one. Audio and subtitles are kept.
+    next to INPUT, or to an image if INPUT is one. A transparent video gets a format with alpha. Audio and
+    subtitles are kept.
     """
     settings = settings_from(options)
     if output is None:
-        output = (
-            default_output(source, "painted", settings.codec) if painted else _name_output(source, settings)
-        )
+        output, settings = _name_output(source, settings, bool(painted))
     if not painted and propagation != "auto":
         raise click.UsageError("--propagation needs keyframes: pass --painted too")
     prepare = partial(_with_keyframes, source, output, painted, propagation, settings) if painted else None
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json, prepare=prepare)
 
 
-def _name_output(source: Path, settings: Any) -> Path:
-    """A stopped run without a style may be named after a former default style."""
+def _name_output(source: Path, settings: Any, is_painted: bool) -> tuple[Path, Any]:
+    """Return the output, and the settings with its codec. A stopped run keeps the name that it has."""
+    from scenivid.engine.alpha_format import keep_transparency
     from scenivid.engine.resume.work_folder import interrupted_fingerprint
 
-    output = default_output(source, settings.style, settings.codec)
-    if not (settings.resume and settings.look.is_default):
-        return output
-    former = [default_output(source, style, settings.codec) for style in (SCENE_STYLE, PLAIN_STYLE)]
-    return next(filter(interrupted_fingerprint, [output, *former]), output)
+    styles = ["painted" if is_painted else settings.style]
+    if settings.look.is_default and not is_painted:
+        styles += [SCENE_STYLE, PLAIN_STYLE]  # the former defaults
+    plain = [(default_output(source, style, settings.codec), settings) for style in styles]
+    current = keep_transparency(source, *plain[0], is_painted)
+    stopped = (named for named in (current, *plain) if settings.resume and interrupted_fingerprint(named[0]))
+    return next(stopped, current)
 
 
 def _with_keyframes(

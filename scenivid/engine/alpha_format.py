@@ -1,0 +1,52 @@
+"""Chooses a format that keeps a source's transparency, for the outputs that scenivid names itself."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import InputError
+from scenivid.video.open import probe
+from scenivid.video.transparency import is_transparent
+
+
+def keep_transparency(
+    source: Path, output: Path, settings: StylizeSettings, is_painted: bool = False
+) -> tuple[Path, StylizeSettings]:
+    """Return the output and the settings, changed if they would lose the alpha of `source`.
+
+    A codec or a pixel format in `settings` is always used.
+
+    Args:
+        is_painted: whether the run has painted keyframes. ProRes would hold only their paint.
+    """
+    suffix, codec = output.suffix.lower(), settings.codec
+    if suffix == ".bmp":
+        suffix = ".png"
+    elif (suffix, codec) == (".mp4", "vp9"):  # only Matroska stores its alpha
+        suffix = ".webm"
+    elif suffix in (".mp4", ".mov", ".mkv") and codec is None and settings.pixel_format is None:
+        suffix, codec = _choose_video_format(source, settings, is_painted)
+    else:
+        return output, settings
+    if not _has_transparency(source, settings):
+        return output, settings
+    if suffix != output.suffix.lower():
+        output = output.with_suffix(suffix)
+    return output, replace(settings, codec=codec)
+
+
+def _choose_video_format(source: Path, settings: StylizeSettings, is_painted: bool) -> tuple[str, str | None]:
+    """The suffix, and the codec unless it is the default. VP9 with alpha can't be resumed."""
+    has_rate_control = settings.crf is not None or settings.preset is not None
+    if has_rate_control or is_painted or source.suffix.lower() == ".webm":
+        return ".webm", None
+    return (".mkv", "ffv1") if source.suffix.lower() == ".mkv" else (".mov", "prores")
+
+
+def _has_transparency(source: Path, settings: StylizeSettings) -> bool:
+    try:
+        return is_transparent(probe(source, settings.reading))
+    except (InputError, OSError):  # the run reports it
+        return False
