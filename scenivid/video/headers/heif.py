@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.video.headers.animation import read_header
+from scenivid.video.headers.boxes import child_boxes, find_box
 
 _BRANDS = {b"heic", b"heix", b"heim", b"heis", b"mif1", b"mif2", b"msf1", b"avif", b"avis"}
 _HEADER_BYTES = 2**20
@@ -48,12 +48,11 @@ def read_grid(path: Path) -> HeifGrid | None:
     """Read the arrangement of the tiles; None if it is missing or inconsistent."""
     with path.open("rb") as file:
         data = file.read(_MAX_FILE_BYTES)
-    meta = next((body for name, body in _boxes(data) if name == b"meta"), b"")[4:]
-    boxes = dict(_boxes(meta))
-    pitm = boxes.get(b"pitm", b"")
+    meta = find_box(data, b"meta")[4:]
+    pitm = find_box(meta, b"pitm")
     primary = _read_uint(pitm, 4, 4 if pitm[:1] == b"\1" else 2)
-    tiles = _tile_items(boxes.get(b"iref", b""), primary)
-    layout = _item_data(boxes.get(b"iloc", b""), primary, data, boxes.get(b"idat", b""))
+    tiles = _tile_items(find_box(meta, b"iref"), primary)
+    layout = _item_data(find_box(meta, b"iloc"), primary, data, find_box(meta, b"idat"))
     if len(layout) < 8:
         return None
     side_bytes = 4 if layout[1] & 1 else 2
@@ -61,7 +60,7 @@ def read_grid(path: Path) -> HeifGrid | None:
     width, height = _read_uint(layout, 4, side_bytes), _read_uint(layout, 4 + side_bytes, side_bytes)
     if len(tiles) != rows * columns or not width or not height:
         return None
-    return HeifGrid(rows, columns, width, height, tiles, _transforms(boxes.get(b"iprp", b""), primary))
+    return HeifGrid(rows, columns, width, height, tiles, _transforms(find_box(meta, b"iprp"), primary))
 
 
 def heif_profile(path: Path) -> bytes:
@@ -73,19 +72,6 @@ def heif_profile(path: Path) -> bytes:
     return head[pos + 12 : pos + _read_uint(head, pos, 4)]
 
 
-def _boxes(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    pos = 0
-    while pos + 8 <= len(data):
-        size, name, head = _read_uint(data, pos, 4), data[pos + 4 : pos + 8], 8
-        if size == 1:
-            size, head = _read_uint(data, pos + 8, 8), 16
-        size = size or len(data) - pos
-        if size < head:
-            return
-        yield name, data[pos + head : pos + size]
-        pos += size
-
-
 def _read_uint(data: bytes, pos: int, width: int) -> int:
     return int.from_bytes(data[pos : pos + width], "big")
 
@@ -93,8 +79,8 @@ def _read_uint(data: bytes, pos: int, width: int) -> int:
 def _tile_items(iref: bytes, item: int) -> tuple[int, ...]:
     """Return the IDs of the tiles of the grid image `item`, from the body of the `iref` box."""
     id_size = 4 if iref[:1] == b"\1" else 2
-    for name, body in _boxes(iref[4:]):
-        if name == b"dimg" and _read_uint(body, 0, id_size) == item:
+    for body in (box.body for box in child_boxes(iref[4:]) if box.name == b"dimg"):
+        if _read_uint(body, 0, id_size) == item:
             count = _read_uint(body, id_size, 2)
             return tuple(_read_uint(body, id_size + 2 + index * id_size, id_size) for index in range(count))
     return ()
@@ -130,10 +116,9 @@ def _item_data(iloc: bytes, item: int, data: bytes, idat: bytes) -> bytes:
 
 def _transforms(iprp: bytes, item: int) -> tuple[tuple[str, int], ...]:
     """The rotations and mirrorings of `item`."""
-    parts = list(_boxes(iprp))
-    properties = list(_boxes(next((body for name, body in parts if name == b"ipco"), b"")))
+    properties = [(box.name, box.body) for box in child_boxes(find_box(iprp, b"ipco"))]
     transforms: list[tuple[str, int]] = []
-    for body in (body for name, body in parts if name == b"ipma"):
+    for body in (box.body for box in child_boxes(iprp) if box.name == b"ipma"):
         id_size, wide_index = (4 if body[:1] >= b"\1" else 2), _read_uint(body, 3, 1) & 1
         pos = 8
         for _ in range(_read_uint(body, 4, 4)):

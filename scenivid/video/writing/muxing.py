@@ -29,9 +29,9 @@ from scenivid.machine import atomic
 from scenivid.video.container import TEXT_ERRORS, skip_decode_options
 from scenivid.video.formats import MATROSKA, MAX_TIMESCALE, ContainerFormat
 from scenivid.video.headers.animation import set_last_apng_delay
+from scenivid.video.headers.boxes import child_boxes, find_moov
 from scenivid.video.headers.ebml import element, read_element_header
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.integrity.mov import child_boxes, find_moov
 from scenivid.video.writing.images.image_writer import pixel_aspect_notes
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
-from dataclasses import dataclass
-from io import SEEK_END, BytesIO
+from io import BytesIO
 from typing import BinaryIO
 
 import numpy as np
 
+from scenivid.video.headers.boxes import Box, child_boxes, read_moov
 from scenivid.video.reading.integrity.result import ContainerIntegrity
 
 _CONTAINER_BOXES = {b"moov", b"trak", b"mdia", b"minf", b"stbl", b"edts"}
@@ -23,50 +23,14 @@ _REQUIRED_CHILDREN = {
 """Each of these boxes must contain one box of each set."""
 _ENTRY_BYTES = {b"stts": 8, b"ctts": 8, b"stsc": 12, b"stss": 4, b"stco": 4, b"co64": 8, b"elst": 12}
 """The minimum size of an entry in each table."""
-_MAX_MOOV_BYTES = 2**28
-"""Larger indices are not checked."""
 _MAX_SAMPLE_BYTES = 0x3FFFFFFF
 """FFmpeg silently ends its index at a larger sample."""
-
-
-@dataclass(frozen=True)
-class Box:
-    """A box, or atom, of an MP4 or MOV file."""
-
-    name: bytes
-    body: bytes
-    intact: bool
-    """Whether it fits into its parent."""
 
 
 def check_mov(file: BinaryIO, length: int) -> ContainerIntegrity:
     """Check the index (moov box) of a file that FFmpeg was able to open."""
     body = read_moov(file)
     return _check_moov(body) if body else ContainerIntegrity()
-
-
-def read_moov(file: BinaryIO) -> bytes:
-    """Return the body of the moov box; empty if there is none, or it is too large."""
-    pos, size = find_moov(file)
-    if not 0 < size <= _MAX_MOOV_BYTES:
-        return b""
-    file.seek(pos + 8)
-    return file.read(size - 8)
-
-
-def find_moov(file: BinaryIO) -> tuple[int, int]:
-    """Return the offset and size of the moov box (an MP4 or MOV file's index); (0, 0) if there is none."""
-    pos, length = 0, file.seek(0, SEEK_END)
-    while pos + 8 <= length:
-        file.seek(pos)
-        head = file.read(16)
-        size = int.from_bytes(head[8:] if _uint32(head, 0) == 1 else head[:4], "big")
-        if size < 8:
-            break
-        if head[4:8] == b"moov":
-            return pos, size
-        pos += size
-    return 0, 0
 
 
 def _check_moov(body: bytes) -> ContainerIntegrity:
@@ -100,20 +64,6 @@ def _walk_boxes(name: bytes, body: bytes) -> Iterator[tuple[bytes, list[Box], bo
     for box in children:
         if box.name in _CONTAINER_BOXES:
             yield from _walk_boxes(box.name, box.body)
-
-
-def child_boxes(body: bytes) -> Iterator[Box]:
-    """Yield the boxes in the body of another, up to the first that doesn't fit into it."""
-    pos = 0
-    while pos + 8 <= len(body):
-        size, name = _uint32(body, pos), body[pos + 4 : pos + 8]
-        if size == 0 and not any(body[pos:]):  # QuickTime ends some lists with zeros
-            return
-        if size < 8 or pos + size > len(body):
-            yield Box(name, body[pos + 8 :], False)
-            return
-        yield Box(name, body[pos + 8 : pos + size], True)
-        pos += size
 
 
 def _table_fits(box: Box) -> bool:

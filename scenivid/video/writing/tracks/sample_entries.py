@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenivid.video.reading.integrity.mov import child_boxes, read_moov
+from scenivid.video.headers.boxes import child_boxes, find_box, read_moov
 
 SPATIAL_AUDIO = b"apac"
 """Apple Positional Audio Codec, which recent iPhones record in addition to a stereo track."""
@@ -27,26 +27,19 @@ class SampleEntry:
     def box(self, name: bytes) -> bytes:
         """The body of a child box, or nothing. It is searched for, since the fields before it vary."""
         start = self.body.find(name) - 4  # its size comes first
-        return _find(self.body[start:], name) if start >= 0 else b""
+        return find_box(self.body[start:], name) if start >= 0 else b""
 
 
 def read_sample_entries(path: Path) -> dict[int, SampleEntry]:
     """Return the sample description of each track, by track ID (`Stream.id`)."""
     with path.open("rb") as file:
         tracks = [box.body for box in child_boxes(read_moov(file)) if box.name == b"trak"]
-    tables = {_track_id(track): _find(track, b"mdia", b"minf", b"stbl", b"stsd") for track in tracks}
+    tables = {_track_id(track): find_box(track, b"mdia", b"minf", b"stbl", b"stsd") for track in tracks}
     # The format follows the version, the entry count and the entry's size.
     return {track_id: SampleEntry(table[12:16], table[16:]) for track_id, table in tables.items()}
 
 
 def _track_id(track: bytes) -> int:
-    header = _find(track, b"tkhd")
+    header = find_box(track, b"tkhd")
     has_64_bit_times = header[:1] == b"\x01"
     return int.from_bytes(header[20:24] if has_64_bit_times else header[12:16])
-
-
-def _find(body: bytes, *names: bytes) -> bytes:
-    """The body of a nested box; empty if it is missing."""
-    for name in names:
-        body = next((box.body for box in child_boxes(body) if box.name == name), b"")
-    return body
