@@ -7,7 +7,7 @@ from pathlib import Path
 import torch
 
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.lite.network import OldLite, OldLiteParams
+from scenivid.styles.legacy.old_lite import OldLite, OldLiteParams
 from scenivid.styles.stylizer import make_stylizer
 
 SMALL = OldLiteParams((16, 16, 16, 16), (0, 0), (1,), (0, 0), dial=True)

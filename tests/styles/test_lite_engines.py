@@ -13,7 +13,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import as_stylizer
-from scenivid.styles.lite.network import OldLite, OldLiteParams
+from scenivid.styles.legacy.old_lite import OldLite, OldLiteParams
 from scenivid.styles.stylizer import ConvolutionalStylizer, convert_to_openvino
 
 THREADS = Threads(2, 1, 1)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
+from importlib import import_module
 from typing import Any
 
 import numpy as np
@@ -292,10 +293,11 @@ def _enlarging(places: int) -> Array:
 
 
 def _network(params: Any) -> Any:
-    from scenivid.styles.lite.network import Lite, OldLite, OldLiteParams
+    from scenivid.styles.lite.network import Lite
 
     if len(params.get("widths", ())) == 4:  # the first release's, which has no line field
-        return OldLite(OldLiteParams(**params))
+        legacy = import_module("scenivid.styles.legacy.old_lite")
+        return legacy.OldLite(legacy.OldLiteParams(**params))
     return Lite(LiteParams(**params))
 
 

@@ -21,14 +21,12 @@ are multiples of 8 and memory is channels-last, as matrix units work best.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import replace
 from typing import Any, Self
 
 import torch.nn.functional as F
-from torch import Tensor, cat, nn, no_grad, zeros
+from torch import Tensor, nn, no_grad, zeros
 
-from scenivid.errors import ConfigError
 from scenivid.styles.card import MIN_MODEL_STRENGTH
 from scenivid.styles.lite.brush import dabbed
 from scenivid.styles.lite.shape import (
@@ -52,7 +50,7 @@ class Block(nn.Module):
         self.second = nn.Conv2d(width, width, 3, padding=1)
 
     def forward(self, x: Tensor) -> Tensor:
-        residual: Tensor = self.second(_act(self.first(x)))
+        residual: Tensor = self.second(activate(self.first(x)))
         return x + residual
 
 
@@ -158,7 +156,7 @@ class Lite(Dialled):
     def encode(self, x: Tensor, layers: Sequence[int] = feature_layers) -> list[Tensor]:
         """Features of [N, 3, H, W] in [0, 1] for patch-wise losses, from any of `feature_layers`."""
         seen = x.to(self.stem.weight.dtype)
-        quarter = self.encode4(_act(self.stem(seen)))
+        quarter = self.encode4(activate(self.stem(seen)))
         eighth = self.encode8(self.down8(quarter))
         sixteenth = self.middle(self.down16(eighth))
         features = seen, quarter, eighth, sixteenth
@@ -166,16 +164,16 @@ class Lite(Dialled):
 
     def _decode(self, x: Tensor, skips: list[Tensor]) -> Tensor:
         seen, quarter, eighth, sixteenth = skips
-        y = self.decode8(eighth + _double(self.up8(sixteenth)))
-        y = self.decode4(quarter + _double(self.up4(y)))
-        y = F.pixel_shuffle(_act(self.up2(y)), 2)
-        y = _act(self.head(y) + self.glance(seen))
+        y = self.decode8(eighth + upsample(self.up8(sixteenth)))
+        y = self.decode4(quarter + upsample(self.up4(y)))
+        y = F.pixel_shuffle(activate(self.up2(y)), 2)
+        y = activate(self.head(y) + self.glance(seen))
         cover = F.pixel_shuffle(self.cover(y), 2).float().clamp(0, 1)
         paint, x = F.pixel_shuffle(self.out(y), 2).float(), x.float()
         base = dabbed(x, self.params.brush) if self.params.brush else None
         flat = x + cover * ((0.5 if base is None else base) - x)
         if base is not None and self.params.tone:
-            flat = flat + _double(self.tone(base.to(self.stem.weight.dtype)).float())
+            flat = flat + upsample(self.tone(base.to(self.stem.weight.dtype)).float())
         return F.pad(flat, (0, 0, 0, 0, 0, self.channels - 3)) + paint
 
     @no_grad()
@@ -189,108 +187,13 @@ class Lite(Dialled):
             conv.bias.fill_(0.5 if name == "cover" else 0)
 
 
-@dataclass(frozen=True)
-class OldLiteParams:
-    """Parameters on the cards of the old files; see `LiteParams`."""
-
-    widths: tuple[int, int, int, int] = (32, 64, 96, 96)
-    """Channels at 1/2, 1/4, 1/8 and 1/16 of the size."""
-    encode_blocks: tuple[int, int] = (1, 1)
-    middle_dilations: tuple[int, ...] = (1, 2, 2)
-    decode_blocks: tuple[int, int] = (3, 1)
-    head: int = 16
-    """Channels at full resolution, the three of the image included."""
-    dial: bool = False
-
-    def __post_init__(self) -> None:
-        counts = *self.encode_blocks, *self.decode_blocks
-        widths = *self.widths, self.head
-        if len(widths) != 5 or len(counts) != 4 or any(width < 16 or width % 16 for width in widths):
-            raise ConfigError(
-                "lite: widths takes four multiples of 16; encode_blocks and decode_blocks two numbers each"
-            )
+def _blocks(width: int, dilations: Sequence[int]) -> nn.Sequential:
+    return nn.Sequential(*(Block(width, dilation) for dilation in dilations))
 
 
-class OldLite(Dialled):
-    """The network in style files of the first release: [N, 3, H, W] in [0, 1] to the same.
-
-    It has no line field and another shape, and can be used but no longer trained. The image enters through a
-    2 × 2 space-to-depth, and the network's output is added to it. All padding replicates; H and W are
-    multiples of 16.
-    """
-
-    multiple = 16
-
-    def __init__(self, params: OldLiteParams | None = None) -> None:
-        super().__init__()
-        self.params = params = params or OldLiteParams()
-        half, quarter, eighth, sixteenth = params.widths
-        conv3 = partial(nn.Conv2d, kernel_size=3, padding=1, padding_mode="replicate")
-        self.stem = conv3(12, half)
-        self.down4 = conv3(half, quarter)
-        self.encode4 = _blocks(quarter, [1] * params.encode_blocks[0], _OldBlock)
-        self.down8 = conv3(quarter, eighth)
-        self.encode8 = _blocks(eighth, [1] * params.encode_blocks[1], _OldBlock)
-        self.down16 = conv3(eighth, sixteenth)
-        self.middle = _blocks(sixteenth, params.middle_dilations, _OldBlock)
-        self.up8 = nn.Conv2d(sixteenth, eighth, 1)
-        self.decode8 = _blocks(eighth, [1] * params.decode_blocks[1], _OldBlock)
-        self.up4 = nn.Conv2d(eighth, quarter, 1)
-        self.decode4 = _blocks(quarter, [1] * params.decode_blocks[0], _OldBlock)
-        self.up2 = nn.Conv2d(quarter, half, 1)
-        self.decode2 = conv3(half, half)
-        self.up1 = nn.Conv2d(half, params.head - 3, 1)
-        self.head = conv3(params.head, params.head)
-        self.out = conv3(params.head, 3)
-        self.add_dial()
-
-    @property
-    def radius(self) -> int:
-        """Upper bound of the distance, in pixels, that an output pixel depends on."""
-        params: OldLiteParams = self.params
-        sixteenth = sum(dilation + 1 for dilation in params.middle_dilations) + 2
-        eighth, quarter = (
-            2 * (down + up) + 2
-            for down, up in zip(params.encode_blocks[::-1], params.decode_blocks[::-1], strict=True)
-        )
-        return 16 * sixteenth + 8 * eighth + 4 * quarter + 2 * 4 + 2
-
-    def forward(self, x: Tensor) -> Tensor:
-        seen = x.to(self.stem.weight.dtype)
-        half = _act(self.stem(F.pixel_unshuffle(seen, 2)))
-        quarter = self.encode4(self.down4(F.avg_pool2d(half, 2)))
-        eighth = self.encode8(self.down8(F.avg_pool2d(quarter, 2)))
-        y = self.middle(self.down16(F.avg_pool2d(eighth, 2)))
-        y = self.decode8(eighth + _double(self.up8(y)))
-        y = self.decode4(quarter + _double(self.up4(y)))
-        y = _act(half + _double(self.up2(y)))
-        y = self.up1(_act(self.decode2(y)))
-        y = _act(self.head(cat([_double(y), seen], 1)))
-        change: Tensor = self.out(y)
-        return (x.float() + change.float()).clamp(0, 1)
-
-
-def _blocks(width: int, dilations: Sequence[int], block: type[nn.Module] = Block) -> nn.Sequential:
-    return nn.Sequential(*(block(width, dilation) for dilation in dilations))
-
-
-def _act(x: Tensor) -> Tensor:
+def activate(x: Tensor) -> Tensor:
     return F.leaky_relu(x, SLOPE)
 
 
-def _double(x: Tensor) -> Tensor:
+def upsample(x: Tensor) -> Tensor:
     return F.interpolate(x, scale_factor=2, mode="bilinear", align_corners=False)
-
-
-class _OldBlock(nn.Module):
-    """x + conv(act(conv(x))), replicated once at the border for both convolutions."""
-
-    def __init__(self, width: int, dilation: int) -> None:
-        super().__init__()
-        self.first = nn.Conv2d(width, width, 3, dilation=dilation)
-        self.second = nn.Conv2d(width, width, 3)
-
-    def forward(self, x: Tensor) -> Tensor:
-        around = self.first.dilation[0] + 1
-        residual: Tensor = self.second(_act(self.first(F.pad(x, (around,) * 4, mode="replicate"))))
-        return x + residual
