@@ -13,7 +13,6 @@ from scenivid.errors import ConfigError
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.recipe import Recipe, stage_recipes
 from scenivid.training.data.images import scan
-from scenivid.training.learn.data import list_earlier_inputs
 from scenivid.training.learn.folder import RunFolder
 from scenivid.training.run.image_record import record_images
 from scenivid.training.run.saved_recipe import to_toml
@@ -63,4 +62,4 @@ def test_styles_learn_resumes_a_run_that_began_without_the_linked_images(recipe,
     )
     (recipe.anime / "link").symlink_to(recipe.photos, target_is_directory=True)
     inputs = scan(recipe.anime)
-    assert RunFolder(tmp_path, inputs, (), 0, lambda: list_earlier_inputs(inputs)).minutes == 3
+    assert RunFolder(tmp_path, inputs, (), 0).minutes == 3

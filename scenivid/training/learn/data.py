@@ -19,7 +19,7 @@ from scenivid.keyframes.frame import resize_image, time_in_name
 from scenivid.pixels import to_float
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
-from scenivid.training.data.files import HEIC_SUFFIXES, ImageEntry
+from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import decode, decode_without_bars, keep_decodable, scan
 from scenivid.training.run.log import save_png
 from scenivid.training.style.examples import MAX_EXAMPLES
@@ -109,18 +109,6 @@ def gather_data(paths: Sequence[Path], photos: Path | None, folder: Path) -> Lea
         origin,
         tuple(notes),
     )
-
-
-def list_earlier_inputs(inputs: Sequence[ImageEntry]) -> list[Path]:
-    """The files that identified a run up to release 1.4.0, which read no HEIC, shards or linked folders."""
-    files = [
-        entry.path
-        for entry in inputs
-        if entry.offset is None
-        and entry.suffix not in HEIC_SUFFIXES
-        and entry.path.parent.resolve().is_relative_to(entry.folder.resolve())
-    ]
-    return files[:_MAX_EXAMPLES] if len(files) >= _MIN_FOR_HOLD_OUT else 2 * files
 
 
 def read_tensor(entry: ImageEntry, multiple: int = 16) -> Tensor:

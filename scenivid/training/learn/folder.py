@@ -1,13 +1,13 @@
-"""Manages the output folder of `styles learn`, so that a run can resume, even one of an earlier release."""
+"""Manages the output folder of `styles learn`, so that a run can resume."""
 
 from __future__ import annotations
 
 import hashlib
 import json
-import logging
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +18,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import read_each
+from scenivid.training.learn.folder_migration import TEACHER, migrate_state
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint, save_checkpoint
@@ -26,12 +27,9 @@ from scenivid.training.style.examples import read_downscaled
 from scenivid.training.style.program import StyleProgram
 from scenivid.training.style.recipe import Recipe
 
-_log = logging.getLogger(__name__)
 _STATE = "learn.json"
 _VERSION = 2
 """Version of that file; one without it has version 1."""
-_EARLIER = "earlier"
-"""Subfolder that keeps the checkpoint and the style of a run that an earlier release started."""
 
 
 class RunFolder:
@@ -40,31 +38,22 @@ class RunFolder:
     Args:
         inputs, options: identify the run. The files may have moved, but must not have changed.
         began: `time.monotonic()` when this command began.
-        list_earlier_inputs: returns the files that version 1 of learn.json had in place of `inputs`.
 
     Raises:
         ConfigError: the folder contains a run with other inputs or options.
     """
 
     def __init__(
-        self,
-        path: Path,
-        inputs: Sequence[ImageEntry],
-        options: tuple[object, ...],
-        began: float,
-        list_earlier_inputs: Callable[[], Sequence[Path]],
+        self, path: Path, inputs: Sequence[ImageEntry], options: tuple[object, ...], began: float
     ) -> None:
         self.path, self._began = path, began
-        self._digest = _digest((entry.read() for entry in inputs), options)
+        digest = partial(_digest, options=options)
+        self._digest = digest(inputs)
         self._checkpoint = read_checkpoint(path / CHECKPOINT) if (path / CHECKPOINT).is_file() else None
         state: dict[str, Any] = {}
-        if self._checkpoint is not None and self._checkpoint["recipe"].get("program") == "learn":
-            state = self._keep_earlier(self._checkpoint, inputs)
-        elif self._checkpoint is not None:
-            state, expected = self._read_state(), self._digest
-            if "version" not in state:
-                expected = _digest((file.read_bytes() for file in list_earlier_inputs()), options)
-            if state.get("inputs") != expected:
+        if self._checkpoint is not None:
+            state = migrate_state(path, self._read_state(), self._checkpoint, inputs, digest)
+            if state.get("inputs") != self._digest:
                 raise self._other_run_error()
         elif any(path.glob("*.safetensors")):  # a drawn style has no checkpoint
             recorded = self._read_state().get("inputs")
@@ -73,9 +62,9 @@ class RunFolder:
         self._spent_before = float(state.get("seconds", 0.0))
         self.minutes = float(state.get("minutes", 0.0))
         """The time limit of the last command."""
-        earlier = sorted((path / _EARLIER).glob("*.safetensors")) if self._checkpoint else []
-        self.teacher = str(earlier[0]) if earlier else None
-        """The style that an earlier release has trained so far, if it started this run."""
+        teachers = sorted((path / TEACHER).glob("*.safetensors")) if self._checkpoint else []
+        self.teacher = str(teachers[0]) if teachers else None
+        """The lite style with which the run began, if any."""
 
     @property
     def has_checkpoint(self) -> bool:
@@ -141,21 +130,10 @@ class RunFolder:
         except (OSError, ValueError, TypeError):
             return {}
 
-    def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[ImageEntry]) -> dict[str, Any]:
-        """Copy an earlier release's lite model to a subfolder, as the teacher; return the seconds spent."""
-        names = {Path(name.replace("\\", "/")).name for name in checkpoint["recipe"]["pictures"]}
-        if not names <= {entry.path.resolve().name for entry in inputs}:
-            raise self._other_run_error()
-        if not (self.path / _EARLIER / CHECKPOINT).is_file():
-            for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
-                write_file(self.path / _EARLIER / file.name, file.read_bytes())
-        _log.info("%s was begun by an earlier release, and continues with the current network", self.path)
-        return {"seconds": checkpoint["state"]["clock"]["spent"]}
-
     def _other_run_error(self) -> ConfigError:
         return ConfigError(f"{self.path} contains a run with other images or options; choose another --out")
 
 
-def _digest(files: Iterable[bytes], options: tuple[object, ...]) -> str:
-    contents = sorted(hashlib.sha256(data).hexdigest() for data in files)
+def _digest(inputs: Sequence[ImageEntry], options: tuple[object, ...]) -> str:
+    contents = sorted(hashlib.sha256(entry.read()).hexdigest() for entry in inputs)
     return hashlib.sha256(repr((contents, options)).encode()).hexdigest()[:20]

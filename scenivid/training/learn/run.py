@@ -23,7 +23,6 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframes.align import AlignedPair
-from scenivid.keyframes.files import list_images
 from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.pixels import Bitmap
 from scenivid.similarity.efficientnet import load_efficientnet
@@ -37,7 +36,6 @@ from scenivid.training.learn.data import (
     LearningData,
     gather_data,
     gather_pairs,
-    list_earlier_inputs,
     list_side,
 )
 from scenivid.training.learn.folder import RunFolder
@@ -143,7 +141,7 @@ def learn_style(
     for note in data.notes:
         _log.warning("%s", note)
     options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
-    run = RunFolder(folder, data.inputs, options, began, partial(list_earlier_inputs, data.inputs))
+    run = RunFolder(folder, data.inputs, options, began)
     run.copy_images(EXAMPLES, data.examples, MAX_EXAMPLES)
     run.copy_images(PHOTOS, data.photos, _MAX_TRAINING_PHOTOS)
     start = run.teacher or start or drawn.BASE
@@ -304,9 +302,7 @@ def learn_style_from_pairs(
     for note in notes:
         _log.warning("%s", note)
     files = (*list_side(before), *list_side(after))
-    run = RunFolder(
-        folder, files, (start, settings.seed), began, lambda: list_images(before) + list_images(after)
-    )
+    run = RunFolder(folder, files, (start, settings.seed), began)
     run.clear(PAIRS)
     for number, pair in enumerate(pairs):
         _save_bitmap(pair.before, folder / PAIRS / "source" / f"{number:04d}.png")
