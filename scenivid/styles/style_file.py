@@ -137,7 +137,7 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
 def as_toml(values: Mapping[str, Any]) -> str:
     """Format values as a style file. Paths must already be relative."""
     spelled = {"inference-size" if key == "paint" else key: values[key] for key in KEYS if key in values}
-    return format_toml(spelled, inline="grade.hues")
+    return format_toml(spelled)
 
 
 def _read_keys(path: Path) -> dict[str, Any]:

@@ -20,23 +20,22 @@ TOML has no null, so write "none" for an optional value. A leading `~/` is the h
 from __future__ import annotations
 
 import dataclasses
-import logging
 import math
 import reprlib
 import tomllib
-import types
 import typing
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
+
+import pydantic
 
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home, resolve_unicode_form
 from scenivid.machine.toml import read_toml
-from scenivid.training.legacy_keys import upgrade_keys
+from scenivid.training.recipe_migration import migrate_recipe
 
-_log = logging.getLogger(__name__)
 R = TypeVar("R")
 _MAX_INT = 2**63 - 1
 """TOML's largest integer, the upper limit of keys that have no other."""
@@ -47,9 +46,7 @@ _COUNTS = (
     "discriminator_width epochs features_side height images log_every patches path_every perceptual_crops "
     "places r1_every side size steps style_dim twins updates views width"
 )
-_NATURALS = (
-    "adversarial_from balance_from every frozen_d_layers reach sample_every swap_below trained_blocks warmup"
-)
+_NATURALS = "adversarial_from every frozen_d_layers sample_every swap_below trained_blocks warmup"
 _FRACTIONS = "best_share betas ema false_accept mixing strengths"
 _LIMITS: dict[str, tuple[float, float]] = {
     **dict.fromkeys(_COUNTS.split(), (1, 2**31 - 1)),
@@ -65,6 +62,14 @@ _LIMITS: dict[str, tuple[float, float]] = {
     "zoom_max": (_MIN_POSITIVE, _MAX_INT),
 }
 """Minimum and maximum of a key, by its name. A name has the same meaning in every recipe."""
+_EXPECTATIONS = {
+    "dataclass_exact_type": "a table",
+    "is_instance_of": "a path",
+    "missing": "a longer list",
+    "too_long": "a shorter list",
+    "tuple_type": "a list",
+}
+"""Replacements for those of pydantic's messages that speak of Python's types."""
 
 
 def changeable(default: Any) -> Any:
@@ -113,31 +118,29 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
         ConfigError: unreadable file, another program's recipe, unknown key (the message lists the known
             ones), wrong type, or a value that the dataclass's `__post_init__` rejects.
     """
-    values: dict[str, Any] = {}
-    if path is not None:
-        try:
-            values = read_toml(path)
-        except OSError as exc:
-            raise ConfigError(f"recipe {path} can't be read: {exc}") from exc
-    program = getattr(cls, "program", None)
-    if program is not None and values.get("program", program) != program:
-        # train/recipes/aozora.toml was a recipe of `train lite`, which is now lite-aozora.toml.
-        if (
-            program == "lite"
-            and path is not None
-            and (renamed := path.with_name(f"lite-{path.name}")).is_file()
-        ):
-            _log.warning("%s is a recipe of `scenivid train %s`: using %s", path, values["program"], renamed)
-            return load_recipe(cls, renamed, overrides)
-        raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {program}")
-    upgrade_keys(program, values)
-    overridden: dict[str, Any] = {}
-    for override in overrides:
-        _parse_override(overridden, override)
-    upgrade_keys(program, overridden)
-    _merge(values, overridden)
+    return build_recipe(cls, path, map(_parse_override, overrides))
+
+
+def build_recipe(cls: type[R], path: Path | None, overrides: Iterable[tuple[str, Any]]) -> R:
+    """Like `load_recipe`, with each override as a dotted key and its value."""
+    values = {} if path is None else _read(path, getattr(cls, "program", None))
+    for key, value in overrides:
+        for name in reversed(key.split(".")):
+            value = {name: value}
+        _merge(values, value)
     recipe: R = _build(cls, values, "")
     return recipe
+
+
+def _read(path: Path, program: str | None) -> dict[str, Any]:
+    try:
+        values = read_toml(path)
+    except OSError as exc:
+        raise ConfigError(f"recipe {path} can't be read: {exc}") from exc
+    if program is not None and values.get("program", program) != program:
+        raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {program}")
+    migrate_recipe(program, values)
+    return values
 
 
 def _merge(values: dict[str, Any], overrides: Mapping[str, Any]) -> None:
@@ -149,94 +152,59 @@ def _merge(values: dict[str, Any], overrides: Mapping[str, Any]) -> None:
             values[name] = value
 
 
-def _parse_override(values: dict[str, Any], override: str) -> None:
-    key, equals, text = override.partition("=")
-    if not equals or not key.strip():
+def _parse_override(override: str) -> tuple[str, Any]:
+    key, equals, text = (part.strip() for part in override.partition("="))
+    if not equals or not key:
         raise ConfigError(f"--set needs key=value, got {override!r}")
     try:
-        value = tomllib.loads(f"value = {text.strip()}")["value"]
+        return key, tomllib.loads(f"value = {text}")["value"]
     except (ValueError, RecursionError):
-        value = text.strip()
-    *tables, name = key.strip().split(".")
-    for table in tables:
-        inner = values.setdefault(table, {})
-        if not isinstance(inner, dict):
-            raise ConfigError(f"--set {key}: {table} is a single value, not a table")
-        values = inner
-    values[name] = value
+        return key, text
 
 
 def _build(cls: type[Any], values: Mapping[str, Any], prefix: str, default: Any = None) -> Any:
     """Build an instance of `cls`. Keys that `values` omits are taken from `default`, if it is given."""
     hints = typing.get_type_hints(cls)
-    known = [field.name for field in dataclasses.fields(cls)]
-    unknown = sorted(values.keys() - set(known))
-    if unknown:
-        raise ConfigError(
-            f"unknown recipe key {', '.join(prefix + name for name in unknown)}; valid keys: "
-            f"{', '.join(known)}"
-        )
-    field_defaults = _defaults(cls) if default is None else vars(default)
-    converted = {
-        name: _convert(hints[name], value, prefix + name, field_defaults.get(name))
-        for name, value in values.items()
-    }
+    fields = {field.name: getattr(default, field.name, _default(field)) for field in dataclasses.fields(cls)}
+    if unknown := [prefix + name for name in sorted(values.keys() - fields.keys())]:
+        raise ConfigError(f"unknown recipe key {', '.join(unknown)}; valid keys: {', '.join(fields)}")
+    for name, value in values.items():
+        converted = _from_toml(hints[name], value, prefix + name, fields[name])
+        try:
+            fields[name] = pydantic.TypeAdapter(hints[name]).validate_python(converted, strict=True)
+        except pydantic.ValidationError as exc:
+            raise _value_error(prefix + name, _expectation(exc), value) from exc
     try:
-        return cls(**converted) if default is None else dataclasses.replace(default, **converted)
+        return cls(**fields)
     except (TypeError, ValueError) as exc:
         raise ConfigError(f"recipe {prefix.rstrip('.') or cls.__name__}: {exc}") from exc
 
 
-def _defaults(cls: type[Any]) -> dict[str, Any]:
-    return {
-        field.name: field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
-        for field in dataclasses.fields(cls)
-    }
+def _default(field: dataclasses.Field[Any]) -> Any:
+    return field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
 
 
-def _convert(hint: Any, value: Any, key: str, default: Any = None) -> Any:
-    origin, inner = typing.get_origin(hint), typing.get_args(hint)
-    if origin in (typing.Union, types.UnionType):
-        if type(None) in inner and (value is None or value == "none"):
-            return None
-        rest = [option for option in inner if option is not type(None)]
-        if len(rest) == 1:
-            return _convert(rest[0], value, key, default)
-        for option in rest:
-            try:
-                return _convert(option, value, key)
-            except ConfigError:
-                continue
-        raise _value_error(key, " or ".join(_type_name(option) for option in rest), value)
-    if origin is Literal:
-        if value not in inner:
-            raise _value_error(key, "one of " + ", ".join(map(repr, inner)), value)
-        return value
-    if origin is tuple:
-        if not isinstance(value, list | tuple):
-            raise _value_error(key, "a list", value)
-        return tuple(_convert(inner[0], item, f"{key}[{i}]") for i, item in enumerate(value))
-    if dataclasses.is_dataclass(hint):
-        if not isinstance(value, Mapping):
-            raise _value_error(key, "a table", value)
-        cls = typing.cast(type[Any], hint)
-        return _build(cls, value, key + ".", default if isinstance(default, cls) else None)
-    return _convert_scalar(hint, value, key)
-
-
-def _convert_scalar(hint: Any, value: Any, key: str) -> Any:
+def _from_toml(hint: Any, value: Any, key: str, default: Any = None) -> Any:
+    """Convert a value to the types that TOML lacks: None, tuples, paths and dataclasses."""
+    options = hint, *typing.get_args(hint)
+    table = next(filter(dataclasses.is_dataclass, options), None)
+    if value == "none" and type(None) in options:
+        return None
+    if isinstance(value, list):
+        return tuple(_from_toml(hint, item, f"{key}[{index}]") for index, item in enumerate(value))
+    if isinstance(value, dict) and isinstance(table, type):
+        return _build(table, value, f"{key}.", default)
+    if isinstance(value, str) and Path in options and "\0" not in value:
+        return resolve_unicode_form(Path(expand_home(value)))
     if isinstance(value, str):  # some keys, such as `teacher`, take a name or a path
-        value = expand_home(value)
-    is_integer = isinstance(value, int) and not isinstance(value, bool)
-    if hint is float and (is_integer or isinstance(value, float)):
-        return float(_check_range(value, key))
-    if hint is Path and isinstance(value, str) and "\0" not in value:
-        return resolve_unicode_form(Path(value))
-    if hint is int and is_integer:
-        return _check_range(value, key)
-    if hint in (bool, str) and isinstance(value, hint):
-        return value
-    raise _value_error(key, _type_name(hint), value)
+        return expand_home(value)
+    return _check_range(value, key) if isinstance(value, int | float) else value
+
+
+def _expectation(error: pydantic.ValidationError) -> str:
+    """What pydantic has expected, in the terms of TOML."""
+    first = error.errors()[0]
+    return _EXPECTATIONS.get(first["type"], first["msg"].removeprefix("Input should be "))
 
 
 def _check_range(value: float, key: str) -> float:
@@ -253,7 +221,3 @@ def _check_range(value: float, key: str) -> float:
 
 def _value_error(key: str, expected: str, value: Any) -> ConfigError:
     return ConfigError(f"recipe key {key} must be {expected}, got {reprlib.repr(value)}")
-
-
-def _type_name(hint: Any) -> str:
-    return getattr(hint, "__name__", str(hint))

@@ -1,4 +1,4 @@
-"""Upgrades recipes of the first release: old keys get their current names, and values their current units."""
+"""Migrates a recipe file when it is read: old keys get today's names, and values today's units."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _CROP = 224
 """Default side of crops in `train lite` of the first release, in pixels."""
 
 
-def upgrade_keys(program: str | None, recipe: TomlTable) -> None:
+def migrate_recipe(program: str | None, recipe: TomlTable) -> None:
     """Replace the old keys of a recipe in place, and log each replacement.
 
     Args:
@@ -93,10 +93,11 @@ def _upgrade_diffusion(recipe: TomlTable) -> None:
 
 
 def _upgrade_chain(recipe: TomlTable) -> None:
-    """Copy the step count and sizes from `[lite]` to `[style]`, which replaces it as a chain's last stage."""
+    """Replace `[lite]` by `[style]` as a chain's last stage, with the same step count and sizes."""
     lite, style = recipe.get("lite"), recipe.get("style", {})
     if not isinstance(lite, dict) or not isinstance(style, dict):
         return
+    del recipe["lite"]
     lite_keys = lite | dict(lite.get("pairs", {}))
     shared = {key: lite_keys[key] for key in _SHARED_WITH_STYLE if lite_keys.get(key, "none") != "none"}
     if "crop" in shared:

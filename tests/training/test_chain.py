@@ -239,11 +239,12 @@ def test_presets_are_recipes_of_the_chain(name: str) -> None:
     assert Path(stages["lite"].teacher) == Path("out/translator/style.safetensors")
 
 
-def test_the_lite_table_of_an_earlier_recipe_sets_the_last_stage() -> None:
-    keys = ["lite.run.steps=7", "lite.crop=64", "lite.pairs.size=64", "lite.paint=none", "shares.lite=0.3"]
-    recipe = load_recipe(Recipe, preset("tiny"), [*keys, "lite.network.brush=2"])
+def test_the_lite_table_of_an_earlier_recipe_sets_the_last_stage(tmp_path: Path) -> None:
+    keys = ["lite.run.steps=7", "lite.crop=64", "lite.pairs.size=64", "lite.paint='none'", "shares.lite=0.3"]
+    (tmp_path / "chain.toml").write_text("\n".join([*keys, "lite.network.brush=2"]))
+    recipe = load_recipe(Recipe, tmp_path / "chain.toml")
     style = stage_recipes(recipe, Path("out"))["lite"]
-    assert (style.run.steps, style.crop, style.size, style.paint) == (7, 64, 64, 180)
+    assert (style.run.steps, style.crop, style.size, style.paint) == (7, 64, 64, Recipe.style.paint)
     assert recipe.shares.lite == 0.3 and style.program == "style"
 
 
@@ -298,11 +299,6 @@ def test_missing_report_inputs_are_named_before_anything_is_trained(toy: Recipe,
     with pytest.raises(ConfigError, match="unknown style 'magic'"):
         run(replace(toy, beside=("magic",)), tmp_path / "out")
     assert not (tmp_path / "out").exists()
-
-
-def test_a_strength_input_or_lines_cannot_be_taught_by_a_translator() -> None:
-    with pytest.raises(ConfigError, match="one strength and no lines"):
-        load_recipe(Recipe, preset("tiny"), ["lite.network.line=true"])
 
 
 @pytest.mark.slow

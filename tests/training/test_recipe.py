@@ -63,15 +63,18 @@ def test_toml_text_gives_the_same_recipe_back(tmp_path: Path) -> None:
     [
         ("rat=1", "unknown recipe key rat; valid keys: program, run, inner, rate"),
         ("inner.flap=1", "inner.flap; valid keys: flip, sizes"),
-        ("rate=fast", "rate must be float, got 'fast'"),
-        ("inner.flip=1", "inner.flip must be bool"),
-        ("run.steps=2.5", "run.steps must be int"),
-        ("run.steps=true", "run.steps must be int"),
+        ("rate=fast", "rate must be a valid number, got 'fast'"),
+        ("inner.flip=1", "inner.flip must be a valid boolean"),
+        ("run.steps=2.5", "run.steps must be a valid integer"),
+        ("run.steps=true", "run.steps must be a valid integer"),
         ("run.steps=0", "at least 1"),
-        ("limit=x", "limit must be int"),
+        ("limit=x", "limit must be a valid integer"),
         ("inner.sizes=3", "inner.sizes must be a list"),
-        ("program=other", "one of 'toy'"),
-        ("rate.deep=1", "rate must be float"),
+        ("program=other", "program must be 'toy'"),
+        ("rate.deep=1", "rate must be a valid number"),
+        ("inner=3", "inner must be a table"),
+        ("folder=3", "folder must be a path"),
+        ("inner.sizes=[1, 2.5]", "inner.sizes must be a valid integer"),
         ("rate", "key=value"),
     ],
 )
@@ -172,15 +175,33 @@ def test_what_a_table_leaves_out_stays_as_the_program_has_it() -> None:
     plain = load_recipe(finetune.Recipe, None)
     changed = load_recipe(finetune.Recipe, None, ["gan.batch=2", "run.seed=5"])
     assert changed == replace(plain, gan=replace(plain.gan, batch=2), run=replace(plain.run, seed=5))
-    inner = load_recipe(chain.Recipe, None, ["finetune.gan.batch=2", "lite.network.head=16"])
+    inner = load_recipe(chain.Recipe, None, ["finetune.gan.batch=2", "style.crop=64"])
     assert inner.finetune == replace(plain, gan=replace(plain.gan, batch=2))
-    assert not inner.lite.network.line
+    assert inner.style == replace(chain.Recipe().style, crop=64)
 
 
 @dataclass(frozen=True)
 class Optional:
     table: Inner | None = None
     other: Inner | None = field(default_factory=Inner)
+
+
+@dataclass(frozen=True)
+class Listed:
+    tables: tuple[Inner, ...] = ()
+    folders: Path | tuple[Path, ...] | None = None
+
+
+def test_lists_of_tables_and_of_paths_are_saved_and_read_back(tmp_path: Path) -> None:
+    recipe = load_recipe(Listed, None, ["tables=[{flip = false}, {sizes = [3]}]", "folders=['a', '~/b']"])
+    assert recipe == Listed((Inner(flip=False), Inner(sizes=(3,))), (Path("a"), Path.home() / "b"))
+    (tmp_path / "r.toml").write_text(to_toml(recipe))
+    assert load_recipe(Listed, tmp_path / "r.toml") == recipe
+
+
+def test_a_name_that_is_not_utf_8_is_kept() -> None:
+    recipe = load_recipe(Recipe, None, ["folder=caf\udce9", "name=caf\udce9"])
+    assert (recipe.folder, recipe.name) == (Path("caf\udce9"), "caf\udce9")
 
 
 def test_a_run_with_an_optional_table_is_the_same_run_again() -> None:

@@ -54,12 +54,3 @@ def test_the_papers_images_are_neither_cut_closer_nor_its_pairs_mirrored() -> No
     for held in (recipe, load_recipe(Chain, preset("paper")).translator):
         assert held.augment == Augment(256, 1.0, 1.0, flip=True)
         assert held.pair_augment == Augment(256, 1.0, 1.0, flip=False)
-
-
-@pytest.mark.parametrize("style", ["aozora", "cel", "gouache"])
-def test_train_lite_accepts_the_former_names_of_its_recipes(style: str) -> None:
-    folder, lite = RECIPES[0].parent, program_of("lite").Recipe
-    former, current = (
-        load_recipe(lite, folder / f"{name}.toml", ["batch=3"]) for name in (style, f"lite-{style}")
-    )
-    assert former == current and former.batch == 3

@@ -9,11 +9,10 @@ from typing import Any, Literal
 
 from scenivid.errors import ConfigError
 from scenivid.machine.toml import read_toml
-from scenivid.styles.lite.network import LiteParams
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs
-from scenivid.training.recipe import changeable
+from scenivid.training.recipe import changeable, load_recipe
 from scenivid.training.style import recipe as style_recipe
 from scenivid.training.style.run import count_steps
 from scenivid.training.stylegan import run as stylegan
@@ -97,19 +96,12 @@ class Recipe:
     translator: translator_recipe.Recipe = translator_recipe.Recipe()
     style: style_recipe.Recipe = style_recipe.Recipe(ink=0.8)
     """Settings of the last stage, which distils the translator."""
-    lite: lite_recipe.Recipe = lite_recipe.Recipe(network=LiteParams(line=False))
-    """Replaces `style` in a chain whose last stage was started by `train lite`, in an earlier release."""
 
     def __post_init__(self) -> None:
         if self.crops < 8 or (self.side is not None and self.side < 32):
             raise ConfigError("crops must be at least 8, and side at least 32 px")
         if self.minutes is not None and self.minutes <= 0:
             raise ConfigError("minutes must be above 0, or none for no time limit")
-        if self.lite.strengths or self.lite.network.line:
-            raise ConfigError(
-                "lite: a network distilled from a translator has one strength and no lines (network.line = "
-                "false)"
-            )
 
     @property
     def stages(self) -> tuple[str, ...]:
@@ -152,8 +144,8 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
     begun = read_toml(saved) if saved.is_file() else {"drawn": recipe.style.drawn}
     if begun.get("drawn"):
         recipes[DISTILLATION] = replace(recipes[DISTILLATION], examples=recipe.style.examples or recipe.anime)
-    if begun.get("program") == "lite":
-        lite = replace(recipe.lite, run=recipe.style.run)
+    if begun.get("program") == "lite":  # the program that began a stage finishes it
+        lite = replace(load_recipe(lite_recipe.Recipe, saved), run=recipe.style.run)
         recipes[DISTILLATION] = replace(
             lite, photos=recipe.photos, teacher=out / "translator" / STYLE_FILE, **card
         )

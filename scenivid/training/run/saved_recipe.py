@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar, get_args
 
-from scenivid.machine.toml import format_toml, read_toml, toml_value
-from scenivid.training.recipe import load_recipe
+from scenivid.machine.toml import format_toml, read_toml
+from scenivid.training.recipe import build_recipe
 
 R = TypeVar("R")
 
@@ -67,9 +67,7 @@ def with_saved_settings(recipe: R, folder: Path) -> R:
         type(recipe), lambda field, hint: _is_changeable(field, hint) or Path in (hint, *get_args(hint))
     )
     overridable.update(reductions(recipe, read_toml(saved)))
-    return load_recipe(
-        type(recipe), saved, [f"{key}={toml_value(current[key])}" for key in current if key in overridable]
-    )
+    return build_recipe(type(recipe), saved, [(key, current[key]) for key in current if key in overridable])
 
 
 def _flatten(values: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
