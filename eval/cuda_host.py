@@ -28,7 +28,6 @@ import pytest
 
 from scenivid import StylizeSettings, open_video
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.resampling import resize
 from scenivid.machine.cores import frame_memory
 from scenivid.motion.consistency import working_size
@@ -83,7 +82,7 @@ def _measure(path: Path) -> None:
         print(f"  {step}: {1000 * (_processor_seconds() - cuda.seconds - before_s) / len(frames):.1f} ms")
 
     with cuda.use():
-        settings = RunSettings.of(StylizeSettings(flow="dis", batch=_BATCH))
+        settings = StylizeSettings(flow="dis", batch=_BATCH)
         size = reader.info.height, reader.info.width
         chain: Any = build(Request(settings, size, cuda.device, output_layout=stored_layout(encoding, tags)))
         with chain.running(chain.parts(frames[:2]), Stopwatch()) as results:
@@ -105,7 +104,7 @@ def _measure(path: Path) -> None:
 
 def _measure_effects(frames: list[Clip], cuda: Any) -> None:
     """Time the stages that both backends share. As on CUDA, every frame is drawn."""
-    settings = RunSettings.of(StylizeSettings(quality="best", inference_size=_VIDEO_SIDE, serial=True))
+    settings = StylizeSettings(quality="best", inference_size=_VIDEO_SIDE, serial=True)
     for part in frames[:2], frames:  # the first run warms up
         chain: Any = build(Request(settings, frames[0].array.shape[2:]))
         chain.stages_by_name["composite"].device = str(cuda.device)  # 1.7.0 ignores it

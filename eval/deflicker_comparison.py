@@ -48,7 +48,7 @@ def print_rows(folder: Path) -> None:
     source, processed = files.pop("source"), files.pop("processed")
     results = {"input": read(processed)} | {name: read(path) for name, path in files.items()}
     for value in _CONSISTENCIES:
-        results[f"--consistency {value:g}"] = read(source, prestylized=processed, consistency=value)
+        results[f"--consistency {value:g}"] = read(source, painted_film=processed, consistency=value)
     with open_video(source) as reader:
         figures = measure([read(source), *results.values()], float(reader.info.rate_hz))
     for (name, video), row in zip(results.items(), figures, strict=True):

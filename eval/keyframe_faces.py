@@ -140,8 +140,8 @@ def open_renderers(clip: Path, keyframe: Path) -> dict[str, KeyframeRenderer]:
     renderers = {}
     for method in ("flow", "cels"):
         settings = scenivid.keyframe_settings(clip, keyframe, scenivid.StylizeSettings(), propagation=method)
-        assert settings.keyframe_cache is not None
-        renderers[method] = KeyframeRenderer(settings.keyframe_cache)
+        assert settings.carried is not None
+        renderers[method] = KeyframeRenderer(settings.carried)
     return renderers
 
 

@@ -115,7 +115,7 @@ class Figures:
 
 def read_video(path: Path) -> tuple[list[Fraction], list[Bitmap]]:
     """Return the time and the RGB image of each frame."""
-    frames = list(read_frames(path, Fraction(0), None, StylizeSettings(paint="full")))
+    frames = list(read_frames(path, Fraction(0), None, StylizeSettings(inference_size="full")))
     return [frame.time for frame in frames], [frame.image for frame in frames]
 
 

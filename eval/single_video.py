@@ -55,7 +55,7 @@ def run_scenivid(video: Frames) -> Frames:
     with tempfile.TemporaryDirectory() as folder:
         for number, frame in enumerate(video):
             cv2.imwrite(f"{folder}/{number:04}.png", frame[..., ::-1].astype(np.uint8))
-        results = scenivid.frames(folder, style="none", prestylized=Path(folder), device="cpu")
+        results = scenivid.frames(folder, style="none", painted_film=Path(folder), device="cpu")
         return np.array([frame.pixels for frame in results], np.float32)
 
 

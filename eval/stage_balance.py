@@ -27,7 +27,6 @@ from scenivid.bench.baselines import time_ffmpeg
 from scenivid.effects.turns import Turn
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain
-from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.cores import allocate_threads, use_threads
 from scenivid.stages.pipeline import BufferingStage
 from scenivid.video.open import open_video
@@ -74,7 +73,7 @@ def describe_balance(path: Path, style: str) -> str:
     with open_video(path) as reader:
         clips = list(reader.stored_clips(1))
         size = reader.info.height, reader.info.width
-        settings = RunSettings.of(StylizeSettings(style))
+        settings = StylizeSettings(style)
         chain = build_for_many_cores(Request(settings, size, stored=clips[0].layout, reader=reader))
     frames = list(chain.parts(clips))
     count = len(frames) - WARM_UP_FRAMES

@@ -150,11 +150,9 @@ class SettingsFields:
     tile: int | Literal["auto", "none"] = option("auto", "Performance", "integer", 1,
         choices=("auto", "none"), used_in=LIVE,
         help="Run inference in tiles of N pixels to save memory; none disables tiling.")
-    engine: str = option("auto", "Performance", choices=("auto", "torch", "openvino", "onnx"),
-        metavar="[auto|torch|openvino]",  # onnx is still accepted, and means auto
-        used_in=LIVE,
+    engine: str = option("auto", "Performance", choices=("auto", "torch", "openvino"), used_in=LIVE,
         help="Inference backend on the CPU; auto prefers OpenVINO.")
-    paint: int | Literal["auto", "full"] = option("auto", "Time and size", "integer", 64,
+    inference_size: int | Literal["auto", "full"] = option("auto", "Time and size", "integer", 64,
         choices=("auto", "full"), used_in=STYLE_FILES | LIVE,
         help="Inference resolution, as the shorter side in pixels, or full. It does not change the output"
              " size; auto is set by the style.")
@@ -208,7 +206,7 @@ class SettingsFields:
     """Frame rate of `painted_film`; None takes its own rate, or the source's if it has none."""
     carried: Path | None = None
     """Cache file of the painted keyframes that are propagated through the video (`keyframe_settings`)."""
-    key_frames: int | Literal["auto"] = option(1, "Performance", "integer", 1, 4, ("auto",), "auto|1..4",
+    interpolate: int | Literal["auto"] = option(1, "Performance", "integer", 1, 4, ("auto",), "auto|1..4",
         used_in=LIVE,
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag", opposite="no-twos", used_in=STYLE_FILES,

@@ -139,7 +139,7 @@ def test_the_last_line_of_json_is_the_contract(home: Path, capsys: pytest.Captur
     captured = capsys.readouterr()
     message = json.loads(captured.out.splitlines()[-1])
     assert message["frames"] == 5 and message["output"] == "out.mkv"
-    assert set(message["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
+    assert set(message["timings"]) == {"decode", "stylize", "analyse", "deflicker", "finish", "encode"}
     assert "settings" in message and "frames in" in captured.err
 
 

@@ -12,6 +12,7 @@ PACKAGE = Path(__file__).resolve().parents[1] / "scenivid"
 LEVEL = {
     "errors": 0,
     "notes": 0,
+    "renamed": 0,
     "progress": 1,
     "reports": 1,
     "imaging": 1,

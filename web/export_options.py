@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from scenivid.options import OPTIONS, Option, SettingsFields
+from scenivid.renamed import RENAMED_KEYS
 from scenivid.ui.choices import STYLE_OPTIONS, Choices
 
 MODULE = Path(__file__).parent / "src" / "ui" / "style-options.ts"
@@ -35,6 +36,11 @@ export const ENGINE_DEFAULTS = {{
 export const RANGES = {{
 {ranges}
 }};
+
+/** The keys that earlier releases stored, and today's. */
+export const RENAMED_KEYS: Record<string, string> = {{
+{renamed}
+}};
 """
 
 
@@ -53,6 +59,7 @@ def format_module() -> str:
         initial=_format_properties(initial),
         defaults=_format_properties({name: getattr(SettingsFields, name) for name in options}),
         ranges=_format_properties(ranges),
+        renamed=_format_properties(RENAMED_KEYS),
     )
 
 

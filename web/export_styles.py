@@ -87,7 +87,7 @@ def export_style(style: str, folder: Path) -> dict[str, object]:
     return {
         "name": name,
         "description": card.description,
-        "paint": card.paint,
+        "inference_size": card.inference_size,
         "ink": ink.DEFAULT_INK if card.ink is None else card.ink,
         "multiple": multiple,
         "look": params and export_look(params, folder / f"{name}.look.gz"),

@@ -145,7 +145,7 @@ def _settings(
     effects: dict[str, Any],
 ) -> scenivid.StylizeSettings:
     # A widget always has a value; one that is still at its default is left to the style file.
-    options = {"consistency": consistency, "strength": strength, "paint": paint or "auto", **effects}
+    options = {"consistency": consistency, "strength": strength, "inference_size": paint or "auto", **effects}
     defaults = scenivid.StylizeSettings
     return scenivid.StylizeSettings(
         style=style,

@@ -102,7 +102,7 @@ class ScenividChooseFrames:
 
         with TemporaryDirectory(prefix="scenivid-") as folder:
             source = _save(images[..., :3], Path(folder) / "frames")
-            settings = scenivid.StylizeSettings(paint="full")
+            settings = scenivid.StylizeSettings(inference_size="full")
             files = suggest(source, count, Path(folder) / "chosen", settings).files
             return (torch.stack([_read(path) for path in files]).to(images.device),)
 
@@ -184,7 +184,7 @@ class ScenividPaintLike:
             for file in sorted(keyframes.iterdir()):  # digits in a name would be read as a frame number
                 file.rename(file.with_stem(file.stem.translate(str.maketrans("0123456789", "abcdefghij"))))
             options = scenivid.StylizeSettings(consistency=consistency, device=device)
-            settings = keyframe_settings(source, keyframes, options, minutes, _show_progress)
+            settings = keyframe_settings(source, keyframes, options, shown=_show_progress)
             return (_render(source, settings, images[..., :3]),)
 
 

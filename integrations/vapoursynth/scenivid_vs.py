@@ -40,7 +40,7 @@ def stylize(
         clip: of constant size and format. YUV and grey are converted to RGB and back with the matrix and
             range of their frame properties, or else BT.709 from 720 rows on and BT.601 below.
         settings: all options at once; `options` override single ones.
-        options: `style`, `strength`, `ink`, `consistency`, `paint`, … of `scenivid.StylizeSettings`.
+        options: `style`, `strength`, `ink`, `consistency`, `inference_size`, … of `scenivid.StylizeSettings`.
     """
     if clip.format is None or not clip.width or not clip.height:
         raise vs.Error("scenivid: the clip must have one format and one size throughout")

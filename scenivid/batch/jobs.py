@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
 _EARLIER_DRAWING = "already exists, as an earlier release drew this style; pass --overwrite to draw it again"
 _LACKS_FACES = "already exists, without anime faces; run `scenivid weights fetch faces`, and this batch again"
-_HAS_LOCATION = "already exists, with the GPS location of its source; pass --overwrite to remove that"
+_HAS_LOCATION = "already exists, with the GPS location of its source; delete it to make it without"
 _DURATION_TOLERANCE_S = 0.1
 """Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
@@ -128,7 +128,7 @@ def find_jobs(
         raise InputError(f"{source} contains no videos, image sequences or images{example}")
     if kind == "auto" and not settings.overwrite:
         sources = keep_separate_images(sources, source, output)
-    for_video = replace(settings, shared_choices=output / RECORDS_FOLDER)
+    for_video = replace(settings, agreed=output / RECORDS_FOLDER)
     for_sequence = replace(for_video, codec=None, crf=None, preset=None, pixel_format=None, audio="auto")
     for_image = replace(for_sequence, hdr="sdr", encoder="auto")
     by_kind = {"video": for_video, "sequence": for_sequence, "image": for_image}

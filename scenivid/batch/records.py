@@ -77,8 +77,6 @@ def write_record(path: Path, record: JobRecord) -> None:
     """Write a record atomically, or raise `OSError`."""
     path.parent.mkdir(parents=True, exist_ok=True)
     values = {"version": VERSION, **asdict(record)}
-    if not record.characters:
-        del values["characters"]  # earlier releases ignore a record with an unknown key
     atomic.write_json(path, values)
 
 

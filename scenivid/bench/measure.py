@@ -17,14 +17,13 @@ import av
 
 from scenivid.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
 from scenivid.engine.build import Request, build, select_device
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.nvidia import nvidia_gpus
 from scenivid.machine.processor import processor
 from scenivid.pixels import Clip, StoredClip
 from scenivid.reports import Axis, Point, svg_chart
-from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES, Stopwatch
+from scenivid.stages.pipeline import Stopwatch
 from scenivid.styles.zoo import find
 from scenivid.video.container import open_container, video_stream
 from scenivid.video.info import VideoInfo
@@ -45,15 +44,10 @@ class StageTiming:
     """The CPU time, summed over all threads, of one stage run on its own at one size, such as "960x540"."""
 
     stage: str
-    """The stage's name in earlier releases, which the JSON output keeps; `name` is the current one."""
     size: str
     ms_per_frame: float
     serial_ms_per_frame: float = 0.0
     """The time of its slowest step for each of its threads. No number of cores delivers frames faster."""
-
-    @property
-    def name(self) -> str:
-        return CURRENT_NAMES.get(self.stage, self.stage)
 
 
 @dataclass(frozen=True)
@@ -106,7 +100,7 @@ class BenchReport:
     def describe_limit(self) -> str:
         """Say which stage limits the speed of the reference run on this machine."""
         size = self.reference_run().size
-        timings = {timing.name: timing for timing in self.timings if timing.size == size}.values()
+        timings = {timing.stage: timing for timing in self.timings if timing.size == size}.values()
         total_ms = max(sum(timing.ms_per_frame for timing in timings), 1e-9)
         available = self.machine["cores"]
         slowest = max(timings, key=lambda timing: timing.serial_ms_per_frame)
@@ -208,7 +202,7 @@ def plot(report: BenchReport) -> str:
     }
     for timing in report.timings:
         width, height = map(int, timing.size.split("x"))
-        curves.setdefault(timing.name, []).append((width * height / 1e6, timing.ms_per_frame))
+        curves.setdefault(timing.stage, []).append((width * height / 1e6, timing.ms_per_frame))
     sizes = Axis(
         "size, by pixels", logarithmic=True, names={run.pixels / 1e6: run.size for run in report.runs}
     )
@@ -248,7 +242,7 @@ def _time_stages(
         info, writer_settings = reader.info, WriterSettings(overwrite=True, device=str(device))
         writer = stack.enter_context(open_writer(Path(scratch) / "out.mp4", info, writer_settings))
         stored = writer.stored if reader.stores and str(device) == "cpu" else None
-        request = Request(RunSettings.of(settings), (info.height, info.width), device, writer.depth)
+        request = Request(settings, (info.height, info.width), device, writer.depth)
         chain = build(replace(request, stored=stored, reader=reader))
         with watch.stage("decode"):
             clips: list[Clip | StoredClip] = list(
@@ -269,7 +263,7 @@ def _time_stages(
     threads = dict.fromkeys(("decode", "encode"), cores.available_cores()) | {"stylize": chain.threads.each}
     timings = [
         StageTiming(
-            FORMER_NAMES.get(stage, stage),
+            stage,
             size,
             1000 * seconds / frames,
             1000 * watch.per_worker(stage) / threads.get(stage, 1) / frames,

@@ -13,7 +13,7 @@ from importlib import import_module
 
 import click
 
-from scenivid.cli.command import BROKEN_PIPE, COMMAND_ALIASES, command_names
+from scenivid.cli.command import BROKEN_PIPE
 from scenivid.cli.config import read_defaults
 from scenivid.cli.stopping import GRACE_S, NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
@@ -58,7 +58,6 @@ class _LazyGroup(click.Group):
         return list(COMMANDS)
 
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
-        name = COMMAND_ALIASES.get(name, name)
         if name not in COMMANDS:
             return None
         command: click.Command = import_module(f"scenivid.cli.commands.{name}").command
@@ -67,13 +66,11 @@ class _LazyGroup(click.Group):
     def resolve_command(
         self, context: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        name = COMMAND_ALIASES.get(args[0], args[0])
-        matches = difflib.get_close_matches(name.lower(), [*COMMANDS, *COMMAND_ALIASES], n=1)
+        name = args[0]
+        matches = difflib.get_close_matches(name.lower(), COMMANDS, n=1)
         if name not in COMMANDS and matches and not name.startswith("-"):
-            context.fail(
-                f"no command {name!r}; did you mean {COMMAND_ALIASES.get(matches[0], matches[0])!r}?"
-            )
-        return super().resolve_command(context, [name, *args[1:]])
+            context.fail(f"no command {name!r}; did you mean {matches[0]!r}?")
+        return super().resolve_command(context, args)
 
     def invoke(self, context: click.Context) -> object:
         try:
@@ -85,7 +82,7 @@ class _LazyGroup(click.Group):
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
-            formatter.write_dl([(", ".join(command_names(name)), text) for name, text in COMMANDS.items()])
+            formatter.write_dl(list(COMMANDS.items()))
 
 
 @click.group(cls=_LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
@@ -123,7 +120,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         words.insert(0, "stylize")
     debug = "--debug" in words or os.environ.get("SCENIVID_DEBUG") == "1"
     configure(verbose="--verbose" in words or "-v" in words, debug=debug)
-    name = COMMAND_ALIASES.get(words[0], words[0]) if words else ""
+    name = words[0] if words else ""
     watchdog = arguments is None and name in GRACE_S
     try:
         with cancellable(), stop_watchdog(GRACE_S[name]) if watchdog else nullcontext():
@@ -150,7 +147,7 @@ def _limit_spinning(is_training: bool) -> None:
 
 def _is_file(word: str) -> bool:
     """Whether the first word names a source instead of a command."""
-    if word in COMMANDS or word in COMMAND_ALIASES or (word.startswith("-") and word != "-"):
+    if word in COMMANDS or (word.startswith("-") and word != "-"):
         return False
     return word == "-" or "." in word or os.path.lexists(word)
 

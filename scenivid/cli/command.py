@@ -17,10 +17,6 @@ from scenivid.machine.filenames import resolve_unicode_form
 
 BROKEN_PIPE = 141
 """Exit status if the reader of stdout closed the pipe, as if SIGPIPE had ended the process."""
-COMMAND_ALIASES = {"steady": "deflicker", "models": "styles"}
-"""Maps former command names, which still work, to the current ones."""
-_RENAMED_OPTIONS = {"paint": "inference-size", "key-frames": "interpolate", "upright": "vertical"}
-"""Maps former option names, which still work and name the Python parameters, to the current ones."""
 _TERM_WIDTH = 30
 """Width of the option column in the help, so that the descriptions of all sections line up."""
 _HELP_ALL = "scenivid.help_all"
@@ -96,7 +92,7 @@ class Command(click.Command):
     def sections(self, context: click.Context) -> list[tuple[str, list[tuple[str, str]]]]:
         """Return each help heading with the (usage, description) rows of its options."""
         options = [each for each in self.get_params(context) if isinstance(each, click.Option)]
-        records = {option_names(option)[0]: option.get_help_record(context) for option in options}
+        records = {option_name(option): option.get_help_record(context) for option in options}
         unlisted = {name: record for name, record in records.items() if record is not None}
         grouped = [
             (heading, [unlisted.pop(name) for name in names.split() if name in unlisted])
@@ -147,20 +143,9 @@ def _resolve_paths(value: Any) -> Any:
     return resolve_unicode_form(value) if isinstance(value, Path) else value
 
 
-def spellings(parameter: str) -> list[str]:
-    """Return the flags that set a Python parameter, the current one first: --inference-size and --paint."""
-    name = parameter.replace("_", "-")
-    return [f"--{_RENAMED_OPTIONS[name]}", f"--{name}"] if name in _RENAMED_OPTIONS else [f"--{name}"]
-
-
-def option_names(option: click.Option) -> list[str]:
-    """Return an option's long names without the leading dashes, the current one first."""
-    return [name.removeprefix("--") for name in option.opts if name.startswith("--")]
-
-
-def command_names(command: str) -> list[str]:
-    """Return a command's name, followed by its aliases."""
-    return [command, *(alias for alias, name in COMMAND_ALIASES.items() if name == command)]
+def option_name(option: click.Option) -> str:
+    """Return an option's long name without the leading dashes."""
+    return next(name.removeprefix("--") for name in option.opts if name.startswith("--"))
 
 
 def _environment_names(command: str, option: click.Option) -> list[str]:
@@ -168,11 +153,10 @@ def _environment_names(command: str, option: click.Option) -> list[str]:
 
     The short form exists only for options that the stylizing commands share.
     """
-    prefixes = [f"SCENIVID_{name}" for name in command_names(command)]
+    prefixes = [f"SCENIVID_{command}"]
     if getattr(option, "shared", False):
         prefixes.append("SCENIVID")
-    names = [f"{prefix}_{name}" for prefix in prefixes for name in option_names(option)]
-    return [name.upper().replace("-", "_") for name in names]
+    return [f"{prefix}_{option_name(option)}".upper().replace("-", "_") for prefix in prefixes]
 
 
 def _flag(*names: str, help: str) -> click.Option:

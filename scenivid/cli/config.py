@@ -22,13 +22,14 @@ from typing import Any
 
 import click
 
-from scenivid.cli.command import COMMAND_ALIASES, command_names, option_names
+from scenivid.cli.command import option_name
 from scenivid.cli.options import SHARED
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.paths import config_file, misnamed_config
 from scenivid.machine.toml import read_toml
 from scenivid.options import EMPTY_STYLE
+from scenivid.renamed import RENAMED_COMMANDS, rename_keys, without_removed_keys
 
 _log = logging.getLogger(__name__)
 
@@ -41,9 +42,9 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
     """
     path = path or config_file()
     try:
-        values = read_toml(path)
+        values = _upgrade(read_toml(path))
     except OSError as exc:
-        if not os.access(path, os.F_OK):  # also if the folder is inaccessible: HOME=/root, HOME=/dev/null
+        if not os.path.lexists(path):  # also if the folder is inaccessible: HOME=/root, HOME=/dev/null
             if advice := misnamed_config(path):
                 _log.warning("%s", advice)
             return {}
@@ -54,17 +55,24 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
         if key not in SHARED:
             raise _unknown_key(path, key, [*SHARED, *names])
     tables = {key: value for key, value in values.items() if isinstance(value, dict)}
-    defaults = {}
-    for name, command in commands.items():
-        # The table under the current name comes last, and overrides one under a former name.
-        table = {
-            key: value for alias in command_names(name)[::-1] for key, value in tables.get(alias, {}).items()
-        }
-        defaults[name] = _command_defaults(path, name, command, top_level, table)
     for key in tables:
-        if key not in names and key not in COMMAND_ALIASES:
+        if key not in names:
             raise _unknown_key(path, key, names)
-    return defaults
+    return {
+        name: _command_defaults(path, name, command, top_level, tables.get(name, {}))
+        for name, command in commands.items()
+    }
+
+
+def _upgrade(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Give the top-level keys and the tables today's names. A current table overrides its former one."""
+    upgraded = rename_keys(values)
+    for former, current in RENAMED_COMMANDS.items():
+        if isinstance(upgraded.get(former), dict) and isinstance(upgraded.get(current, {}), dict):
+            upgraded[current] = upgraded.pop(former) | upgraded.get(current, {})
+    if isinstance(upgraded.get("stylize"), dict):
+        upgraded["stylize"] = without_removed_keys(upgraded["stylize"])
+    return upgraded
 
 
 def _command_defaults(
@@ -81,21 +89,16 @@ def _command_defaults(
         for key in table.keys() - defaults.keys():
             raise _unknown_key(path, f"{name}.{key}", [f"{name}.{sub}" for sub in defaults])
         return defaults
-    options = {
-        key: option
-        for option in command.params
-        if isinstance(option, click.Option)
-        for key in option_names(option)
-    }
-    command_values = {_dashed(key): value for key, value in table.items()}
+    options = {option_name(option): option for option in command.params if isinstance(option, click.Option)}
+    command_values = {_dashed(key): value for key, value in rename_keys(table).items()}
     for key in command_values:
         if key not in options:
             raise _unknown_key(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
     # A command may have an unrelated option with the name of a shared one.
     shared = {key: value for key, value in top_level.items() if getattr(options.get(key), "shared", False)}
-    explicit = {options[key]: (key, value) for key, value in (*shared.items(), *command_values.items())}
     return {
-        option.name or "": _validate(path, option, key, value) for option, (key, value) in explicit.items()
+        options[key].name or "": _validate(path, options[key], key, value)
+        for key, value in (shared | command_values).items()
     }
 
 

@@ -14,7 +14,7 @@ from scenivid.cli.config import read_defaults
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 
-_NOT_SETTINGS = ("source", "output", "as_json", "workers", "ray", "painted", "propagation", "minutes")
+_NOT_SETTINGS = ("source", "output", "as_json", "workers", "ray", "painted", "propagation")
 """The parameters that the command itself acts on."""
 _PARSER = Command(
     command.name,

@@ -11,7 +11,6 @@ from click.core import ParameterSource
 
 from scenivid.anime.character_choices import NAMED_VALUES
 from scenivid.cli import terminal
-from scenivid.cli.command import spellings
 from scenivid.cli.parameters import (
     CheckedText,
     CountOrWord,
@@ -42,7 +41,7 @@ _EXTRA_OPTIONS = {
     "ONNX models": "onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt",
 }
 """The headings in order, each with its options that aren't declared in `scenivid.options`."""
-_FLAGS = {name: spellings(name)[0].removeprefix("--") for name in OPTIONS}
+_FLAGS = {name: name.replace("_", "-") for name in OPTIONS}
 VIDEO_HEADINGS = {
     heading: " ".join([*(_FLAGS[name] for name in OPTIONS if OPTIONS[name].heading == heading), extra])
     for heading, extra in _EXTRA_OPTIONS.items()
@@ -76,11 +75,8 @@ def shared_options(names: str) -> Decorator:
 def setting_option(name: str, default: object = None) -> Decorator:
     """Add the option for a field of `StylizeSettings`, with the field's default unless one is given."""
     option, value = OPTIONS[name], default or getattr(StylizeSettings, name)
-    flags = spellings(name)
-    if option.opposite:
-        flags = [f"--{_FLAGS[name]}/--{option.opposite}"]
     return click.option(
-        *flags,
+        f"--{_FLAGS[name]}" + (f"/--{option.opposite}" if option.opposite else ""),
         name,
         type=_parameter_type(option),
         is_flag=option.kind == "flag",
@@ -185,5 +181,5 @@ _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not i
         help="Compile an ONNX model with TensorRT (NVIDIA GPUs). The first run takes minutes."),
     "json": json_option,
 }  # fmt: skip
-SHARED = {*_STYLIZE, *_PROGRESS, *(name.replace("_", "-") for name in OPTIONS if name not in _SINGLE_VIDEO)}
-"""Current and former names of the options that the stylizing commands share."""
+SHARED = {*_STYLIZE, *_PROGRESS}
+"""Names of the options that the stylizing commands share."""

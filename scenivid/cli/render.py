@@ -68,7 +68,7 @@ def render_video(
             "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
         )
     parallel = workers != 1 or ray is not None
-    if parallel and "-" in (str(source), str(output), str(settings.prestylized)):
+    if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
         _open_steps(settings, prepare) as (settings, open_step),
@@ -81,7 +81,7 @@ def render_video(
         draft_helps = (
             settings.changes_image
             and settings.quality != "draft"
-            and not (settings.keyframe_cache or settings.prestylized)
+            and not (settings.carried or settings.painted_film)
         )
         advice = _DRAFT_ADVICE if draft_helps and is_cpu(settings.device) else None
         show = display if as_json else with_forecast(display, source, settings.reading, advice=advice)

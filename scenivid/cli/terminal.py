@@ -87,35 +87,26 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
 
 @dataclass(frozen=True)
 class Results:
-    """Prints a command's findings on stdout, unless --json, --progress json or --quiet makes them messages.
-
-    Scripts may read them from stderr, so they also go there if that is redirected apart from stdout.
-    """
+    """Prints a command's findings on stdout. With --json, --progress json or --quiet, they are messages."""
 
     as_json: bool
 
     def say(self, line: str, event: str = "note") -> None:
         """Print one line, which the log file gets too."""
         line = " ".join(line.split())
-        _log.info(line, extra={"event": event, "hidden": not self._on_stderr})
+        _log.info(line, extra={"event": event, "hidden": self._on_stdout})
         if self._on_stdout:
             out(_label(line, event))
 
     def table(
         self, columns: Sequence[str], rows: Sequence[Sequence[str]], colours: Sequence[str] = ()
     ) -> None:
-        if self._on_stderr and is_human_readable():
-            table(columns, rows, colours, err=True)
-        if self._on_stdout:
-            table(columns, rows, colours)
+        if is_human_readable():
+            table(columns, rows, colours, err=self.as_json)
 
     @property
     def _on_stdout(self) -> bool:
         return is_human_readable() and not self.as_json
-
-    @property
-    def _on_stderr(self) -> bool:
-        return not self._on_stdout or _is_stderr_redirected_apart()
 
 
 def spinner(text: str) -> AbstractContextManager[object]:
@@ -260,16 +251,6 @@ class _FileFormatter(logging.Formatter):
 
 def _label(text: str, event: str) -> str:
     return f"{event}: {text}" if event in ("note", "error") else text
-
-
-def _is_stderr_redirected_apart() -> bool:
-    """Whether stderr is neither a terminal nor the file or pipe of stdout."""
-    try:
-        output, errors = (os.fstat(stream.fileno()) for stream in (sys.stdout, sys.stderr))
-    except OSError:  # a caller has replaced a stream by one without a file
-        return sys.stderr is not sys.stdout
-    is_joined = os.path.samestat(output, errors) and output.st_ino != 0  # Windows can't identify pipes
-    return not (is_joined or sys.stderr.isatty())
 
 
 def _stderr_handlers() -> list[logging.Handler]:

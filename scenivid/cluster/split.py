@@ -119,7 +119,7 @@ def stylize_in_parts(
         seconds,
         last.frames / max(seconds, 1e-9),
         output,
-        {name: sum(report.stages[name] for report in reports) for name in last.stages},
+        {name: sum(report.timings[name] for report in reports) for name in last.timings},
         last.settings | {"parts": len(plan.firsts) if plan else 1},
         tuple(merge_notes([*coordinator.notes, *(note for report in reports for note in report.notes)])),
         frames_expected=last.frames + lost,

@@ -17,8 +17,9 @@ from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models, identify_models
-from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
+from scenivid.engine.style_source import KeyframeSource, ModelSource, PrestylizedSource
 from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
@@ -56,10 +57,10 @@ def build(request: Request) -> Chain:
     settings = request.settings
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
-    if isinstance(settings.source, KeyframeSource):
+    if isinstance(settings.style_source, KeyframeSource):
         from scenivid.keyframe_rendering import renderer
 
-        keyframes = renderer.KeyframeRenderer(settings.source.cache)
+        keyframes = renderer.KeyframeRenderer(settings.style_source.cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
     style, model = open_style(request, keyframes)
@@ -91,7 +92,13 @@ def build(request: Request) -> Chain:
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
     shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions)
-    resolved = {"device": device.name, "flow": "none", "batch": plan.batch, "tile": "none", "paint": "none"}
+    resolved = {
+        "device": device.name,
+        "flow": "none",
+        "batch": plan.batch,
+        "tile": "none",
+        "inference_size": "none",
+    }
     if model is None:
         request.notes.extend(plan.notes)
         return _chain_without_model(request, plan, shots, resolved, rate_hz)
@@ -103,7 +110,7 @@ def build(request: Request) -> Chain:
     resolved |= {
         "flow": "none" if models.estimator is None else models.estimator.name,
         "tile": models.tile or "none",
-        "paint": "{1}x{0}".format(*plan.format.inference_size),
+        "inference_size": "{1}x{0}".format(*plan.format.inference_size),
         "engine": models.stylizer.engine,
         "precision": style.precision,
         **plan.reported,
@@ -178,7 +185,7 @@ def _chain_without_model(
 
 def _check(request: Request) -> None:
     settings = request.settings
-    source, model = settings.source, settings.model
+    source, model = settings.style_source, settings.model_source
     if isinstance(source, PrestylizedSource):  # the options of the style are ignored
         if request.prestylized is None and not request.own_flicker:
             raise ConfigError("prestylized applies only to whole videos: use scenivid.deflicker_video")
@@ -207,10 +214,10 @@ def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None
     return models, next(iter(waiting), None)
 
 
-def _supported_settings(request: Request) -> RunSettings:
+def _supported_settings(request: Request) -> StylizeSettings:
     """Turn off the layers and the kept captions of `scene` if OpenVINO is missing, as on Windows on ARM."""
     settings = request.settings
-    if settings.model.style != SCENE_STYLE or settings.layers != "on":
+    if settings.model_source.style != SCENE_STYLE or settings.layers != "on":
         return settings
     from scenivid.perception.segmenter import require_openvino
 

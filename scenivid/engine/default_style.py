@@ -37,7 +37,7 @@ def resolve_default(settings: StylizeSettings, stylizer: Stylizer | None = None)
     """Replace the default style where it can't do what the other settings ask for."""
     if not settings.look.is_default:
         return settings
-    if stylizer is not None or settings.prestylized is not None:  # these get no drawing and no grade
+    if stylizer is not None or settings.painted_film is not None:  # these get no drawing and no grade
         return with_default(settings, PLAIN_STYLE)
     # The source's highlights would show through a painted sky, and paints don't follow another palette.
     conflicts = settings.hdr == "keep" or settings.like is not None

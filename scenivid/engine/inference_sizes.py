@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from scenivid.anime.drawing.steps import REFERENCE_SIDE
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import RESIZE_THRESHOLD, ModelCard
 
@@ -21,13 +21,13 @@ _MAX_ENLARGEMENT = 1.5
 """With a larger factor, lines would be thinner than a pixel of the result."""
 
 
-def is_layered(settings: RunSettings, card: ModelCard | None) -> bool:
+def is_layered(settings: StylizeSettings, card: ModelCard | None) -> bool:
     """Whether the run is a drawing with layers: subjects are drawn as cels in front of a background."""
     return card is not None and card.flats > 0 and settings.layers == "on"
 
 
 def inference_side(
-    settings: RunSettings, preferred: int | None, card: ModelCard | None, still: bool = False
+    settings: StylizeSettings, preferred: int | None, card: ModelCard | None, still: bool = False
 ) -> int | None:
     """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
     if is_layered(settings, card):
@@ -37,14 +37,14 @@ def inference_side(
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
 
-def inference_size(settings: RunSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
+def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
     """Height and width at which frames of this size are stylized; `auto` is from `inference_side`."""
     side = settings.inference_size
     return size_for_inference(*size, side if isinstance(side, int) else None if side == "full" else auto)
 
 
 def enlarged_size(
-    settings: RunSettings, size: tuple[int, int], card: ModelCard | None
+    settings: StylizeSettings, size: tuple[int, int], card: ModelCard | None
 ) -> tuple[int, int] | None:
     """The inference size of frames that are too small for a drawing with layers; None for any others."""
     if not is_layered(settings, card) or settings.inference_size != "auto" or settings.quality == "draft":

@@ -16,7 +16,6 @@ from scenivid.options import OPTIONS
 
 _OTHER_KEYWORDS = {
     "character": "character",
-    "inference_size": "inference_size",
     "keep_face": "keep_face",
     "onnx_*": "onnx",
     "onnx_tensorrt": "onnx.tensorrt",

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.engine.request import Request
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip
@@ -35,7 +35,7 @@ def read_later_frames(request: Request) -> LaterFrames | None:
 class _LookAhead:
     """Reads on from one call to the next, so that a run's look-aheads decode no frame twice."""
 
-    def __init__(self, source: VideoReader, settings: RunSettings) -> None:
+    def __init__(self, source: VideoReader, settings: StylizeSettings) -> None:
         assert source.seconds is not None
         self._source = source
         self._settings = settings

@@ -57,7 +57,7 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
         style = as_stylizer(request.stylizer)
         if style.engine == "own":  # the others come from `load_style`, and are cached by their identity
             style = CheckedStylizer(style)
-    elif settings.model.name != "none":
+    elif settings.model_source.name != "none":
         needs_torch = str(request.device) != "cpu" or request.tensors or settings.engine == "torch"
         style = request.model_cache.open(settings, request.device if needs_torch else None)
     elif settings.changes_image:
@@ -92,10 +92,10 @@ def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
     settings, device = request.settings, request.device
     if flow != "auto" or settings.flow_weights is not None:
         return open_estimator(flow, device, settings.flow_weights)
-    shared = read_choice(settings.shared_choices, "flow")  # so that later jobs repeat no failed download
+    shared = read_choice(settings.agreed, "flow")  # so that later jobs repeat no failed download
     if shared is None:
         estimator, note = open_default_estimator(device)
-        shared = share_choice(settings.shared_choices, "flow", estimator.name)
+        shared = share_choice(settings.agreed, "flow", estimator.name)
         if shared == estimator.name:
             request.notes.extend([note] if note else [])
             return estimator

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.resume.fingerprint import stat_digest
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
@@ -42,20 +42,18 @@ class ModelCache:
         self._capacity = capacity
         self._entries: dict[tuple[object, ...], object] = {}
 
-    def open(self, settings: RunSettings, device: torch.device | str | None) -> Stylizer:
+    def open(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
         """As `load_style`, with its errors. With `--precision auto`, all jobs of a batch use the same one."""
         style = self._load(settings, device, settings.precision)
         if settings.precision != "auto" or style.precision == "own":
             return style
-        shared = share_choice(
-            settings.shared_choices, f"precision of {settings.model.style}", style.precision
-        )
+        shared = share_choice(settings.agreed, f"precision of {settings.model_source.style}", style.precision)
         return style if shared == style.precision else self._load(settings, device, shared)
 
     def compile(
         self,
         style: Stylizer,
-        settings: RunSettings,
+        settings: StylizeSettings,
         size: tuple[int, int],
         threads: Threads,
         tile: int | None,
@@ -65,8 +63,8 @@ class ModelCache:
         compiled = self._for_size(style, size, threads, tile, device, settings.engine)
         if settings.engine != "auto" or compiled.engine == "own" or str(device) != "cpu":
             return compiled
-        choice = f"engine of {settings.model.style} at {size[1]}x{size[0]}"
-        if (shared := share_choice(settings.shared_choices, choice, compiled.engine)) == compiled.engine:
+        choice = f"engine of {settings.model_source.style} at {size[1]}x{size[0]}"
+        if (shared := share_choice(settings.agreed, choice, compiled.engine)) == compiled.engine:
             return compiled
         if style.engine == "openvino" and style in self._entries.values():  # a caller's own can't be reloaded
             resolved = settings.precision == "auto" and style.precision != "own"
@@ -110,8 +108,8 @@ class ModelCache:
             if isinstance(source := key[0], Path) and not (only_deleted and source.exists()):
                 del self._entries[key]
 
-    def _load(self, settings: RunSettings, device: torch.device | str | None, precision: str) -> Stylizer:
-        name, grade = settings.model.name, settings.model.grade
+    def _load(self, settings: StylizeSettings, device: torch.device | str | None, precision: str) -> Stylizer:
+        name, grade = settings.model_source.name, settings.model_source.grade
         # A plug-in may be large, and is the same at any strength. `load_style` refuses a style image for it.
         if (plugin := find_plugin(name)) and not (settings.style_image or settings.style_predictor):
             return with_grade(self._once((plugin.name,), plugin.load), grade)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.info import VideoInfo
@@ -32,7 +32,7 @@ class OutputFormat:
 
 
 def output_format(
-    settings: RunSettings, info: VideoInfo, reader: VideoReader, output: Path, layer_alone: bool
+    settings: StylizeSettings, info: VideoInfo, reader: VideoReader, output: Path, layer_alone: bool
 ) -> OutputFormat:
     """`info` describes the reader's frames after colour conversion, and `layer_alone` is as in `Request`."""
     trimmed = settings.start is not None or settings.duration is not None
@@ -46,7 +46,9 @@ def output_format(
     return OutputFormat(info, resized, is_still, is_converted, layer_alone, needs_rgb)
 
 
-def output_shape(settings: RunSettings, source: tuple[int, int, Fraction], image: bool = False) -> FrameShape:
+def output_shape(
+    settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False
+) -> FrameShape:
     """Return the size at which frames are processed and written.
 
     Args:

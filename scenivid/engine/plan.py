@@ -16,8 +16,8 @@ from scenivid.effects.settings import Effects
 from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size, is_layered
 from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory, limit_compositors
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.schedule import can_skip, choose_schedule, is_fast, needs_planes, requested_interval
+from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
 from scenivid.stages.analyse.stage import Schedule
@@ -121,7 +121,7 @@ class Plan:
 
 
 def make_plan(
-    settings: RunSettings, source: SourceFacts, model: ModelFacts | None, device: DeviceFacts
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts | None, device: DeviceFacts
 ) -> Plan:
     """Plan a run. Without a `model`, frames pass through unchanged."""
     format = FrameFormat(source.size, source.size, source.depth, source.layout)
@@ -148,7 +148,7 @@ def make_plan(
 class _Planner:
     """The steps of `make_plan`. Each adds its choices to a plan, and explains them."""
 
-    settings: RunSettings
+    settings: StylizeSettings
     source: SourceFacts
     model: ModelFacts
     device: DeviceFacts
@@ -176,7 +176,7 @@ class _Planner:
         schedule, reason = choose_schedule(*facts)
         self.reasons["frame schedule"] = f"{schedule.kind}, {reason}"
         if schedule.kind != "inbetweens" and requested_interval(*facts)[0] != 1:
-            self.reported["key_frames"] = schedule.interval
+            self.reported["interpolate"] = schedule.interval
         if self.settings.twos:
             self.reported["twos"] = schedule.kind == "twos"
             if schedule.kind != "twos":
@@ -188,7 +188,7 @@ class _Planner:
         return replace(plan, schedule=schedule)
 
     def choose_backend(self, plan: Plan) -> Plan:
-        planes_only = needs_planes(replace(self.settings, interpolate=plan.schedule.interval))
+        planes_only = needs_planes(replace(self.settings, interpolate=min(plan.schedule.interval, 2)))
         tensors, self.reasons["backend"] = _choose_backend(self.device, planes_only)
         if planes_only and plan.flow == "auto":
             self.reasons["flow"] = "DIS, as the run needs planes"
@@ -291,7 +291,7 @@ class _Planner:
         return replace(plan, colour_memory=ColourMemoryPlan(length_s, block))
 
 
-def _scale_with_strength(settings: RunSettings, model: ModelFacts) -> tuple[float, Effects]:
+def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[float, Effects]:
     """The darkness of the outlines, and the effects, which include the width of a drawing's lines."""
     ink = settings.ink if settings.ink is not None else model.ink or 0.0
     effects = settings.effects
@@ -308,7 +308,7 @@ def _scale_with_strength(settings: RunSettings, model: ModelFacts) -> tuple[floa
 
 
 def _choose_inference_size(
-    settings: RunSettings, source: SourceFacts, model: ModelFacts
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts
 ) -> tuple[tuple[int, int], str]:
     size = source.size
     if model.kind == "identity":

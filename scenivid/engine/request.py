@@ -11,7 +11,7 @@ import numpy as np
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.model_cache import ModelCache, default_cache
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 class Request:
     """Everything from which `build` makes a chain."""
 
-    settings: RunSettings
+    settings: StylizeSettings
     size: tuple[int, int]
     """Height and width of the frames."""
     device: torch.device | str = "cpu"

@@ -46,6 +46,8 @@ class ResolvedStyle:
     """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
     preparation: PreparationTime = field(default_factory=PreparationTime, compare=False)
     """The time that painted keyframes took to track. It isn't a setting, since those identify the output."""
+    known_orders: tuple[str, ...] = field(default=(), compare=False)
+    """For a resumed run, the `ReadSettings.known_orders` with which it began. It isn't a setting either."""
     is_default: bool = field(default=False, compare=False)
     """Whether the caller named no style."""
     optional: frozenset[str] = field(default=frozenset(), compare=False)

@@ -22,17 +22,10 @@ from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import (
-    CURRENT_SPELLINGS,
-    SPELLINGS,
-    StylizeSettings,
-    field_values,
-    merge_settings,
-)
+from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
-from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
@@ -50,11 +43,10 @@ class Report:
     """Wall-clock time of the run, including `keyframe_seconds`."""
     fps: float
     output: Path
-    stages: dict[str, float]
-    """Deprecated: the same as `timings`, but with the stage names of earlier releases."""
+    timings: dict[str, float]
+    """Seconds spent in each stage. Stages overlap, and "decode" is the time spent waiting for frames."""
     settings: dict[str, Any]
-    """The settings with each 'auto' resolved: device, precision, flow, batch, decoder, encoder, and so on.
-    A setting that has a deprecated name is listed under both."""
+    """The settings with each 'auto' resolved: device, precision, flow, batch, encoder, and so on."""
     notes: tuple[str, ...]
     """Messages for the user, for example about parts of the source that could not be kept."""
     frames_expected: int = 0
@@ -69,27 +61,12 @@ class Report:
     """The people whom the survey of the whole source has found, each as a value of `--character`."""
 
     def __post_init__(self) -> None:
-        former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
-        object.__setattr__(self, "stages", former)
         object.__setattr__(self, "notes", tuple(put_location_first(self.notes)))
-        current = {name: self.settings[old] for name, old in SPELLINGS.items() if old in self.settings}
-        object.__setattr__(self, "settings", self.settings | current)
-
-    def __repr__(self) -> str:
-        settings = {name: value for name, value in self.settings.items() if name not in CURRENT_SPELLINGS}
-        values = vars(self) | {"settings": settings, "timings": self.timings}
-        shown = (f"{name}={value!r}" for name, value in values.items() if name != "stages")
-        return f"Report({', '.join(shown)})"
-
-    @property
-    def timings(self) -> dict[str, float]:
-        """Seconds spent in each stage. Stages overlap, and "decode" is the time spent waiting for frames."""
-        return {CURRENT_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
 
     @property
     def keyframes(self) -> Keyframes | None:
         """For a run with painted keyframes: where they are, and where another would help most."""
-        cache_file = self.settings.get("keyframe_cache")
+        cache_file = self.settings.get("carried")
         return read_keyframes(Path(cache_file)) if cache_file else None
 
     def as_json(self) -> dict[str, Any]:
@@ -99,7 +76,6 @@ class Report:
             "notes": list(self.notes),
             "effects": list(self.effects),
             "characters": list(self.characters),
-            "timings": self.timings,
         }
         return values | ({"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {})
 
@@ -174,7 +150,7 @@ def with_keyframe_time(settings: StylizeSettings, seconds: float) -> StylizeSett
 
 def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
     """Include the time of the settings' keyframes in a report, unless an earlier report has it."""
-    if settings.keyframe_cache is None or not (before_s := settings.look.preparation.take()):
+    if settings.carried is None or not (before_s := settings.look.preparation.take()):
         return report
     seconds = report.seconds + before_s
     return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)

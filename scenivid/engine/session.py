@@ -27,11 +27,11 @@ from scenivid.engine.output_size import output_format
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.journal import Boundary, Journal, segment_lengths
-from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
+from scenivid.engine.style_source import KeyframeSource
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
@@ -75,7 +75,7 @@ class Session:
         `run.stylize` describes the arguments and the errors.
         """
         self.reported_settings = journal.pin(requested)
-        self._settings = settings = journal.keep_order(RunSettings.of(self.reported_settings))
+        self._settings = settings = journal.keep_order(self.reported_settings)
         self._journal, self._source = journal, source
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
@@ -84,7 +84,7 @@ class Session:
             self._outcomes.merge(boundary.outcomes)
             self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
-        self._device = _choose_device(settings.device, settings.shared_choices)
+        self._device = _choose_device(settings.device, settings.agreed)
         as_two = upgrade.began_as_two_videos(journal.resolved)
         self._own_flicker = has_own_flicker(settings, source) and not as_two
         self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
@@ -338,13 +338,13 @@ def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
     return device
 
 
-def _keyframe_alpha(settings: RunSettings, output: Path) -> tuple[bool, list[str]]:
+def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
     """Decide whether transparent painted keyframes are written with alpha instead of being composited.
 
     Returns:
         The decision, and for transparent keyframes, a note that explains it to the user.
     """
-    if not isinstance(source := settings.source, KeyframeSource):
+    if not isinstance(source := settings.style_source, KeyframeSource):
         return False, []
     keyframes = read_keyframes(source.cache)
     if keyframes is None or not keyframes.transparent or settings.strength == 0:

@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, fields, replace
-from fractions import Fraction
-from functools import wraps
-from inspect import signature
-from operator import attrgetter
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.people.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
+from scenivid.engine.style_source import KeyframeSource, ModelSource, PrestylizedSource, StyleSource
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
@@ -26,59 +23,21 @@ from scenivid.video.reading.settings import ReadSettings
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
 
-T = TypeVar("T")
-SPELLINGS = {
-    "inference_size": "paint",
-    "interpolate": "key_frames",
-    "keyframe_cache": "carried",
-    "prestylized": "painted_film",
-    "prestylized_fps": "painted_fps",
-    "shared_choices": "agreed",
-}
-"""The current names for the fields that keep a former name, under which reports and journals store them."""
-CURRENT_SPELLINGS = {former: name for name, former in SPELLINGS.items()}
 _UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
-def with_field_names(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Rename the `SPELLINGS` among the keys. They take precedence, as `dataclasses.replace` passes both."""
-    renamed = {SPELLINGS[name]: value for name, value in values.items() if name in SPELLINGS}
-    return {name: value for name, value in values.items() if name not in SPELLINGS} | renamed
-
-
-def _accept_spellings(cls: type[T]) -> type[T]:
-    """Add `SPELLINGS` to a dataclass, as arguments and as properties."""
-    original: Callable[..., None] = cls.__init__
-
-    @wraps(original)
-    def initialize(self: T, *args: Any, **kwargs: Any) -> None:
-        original(self, *args, **with_field_names(kwargs))
-
-    members = {new: property(attrgetter(old)) for new, old in SPELLINGS.items()} | {"__init__": initialize}
-    for name, member in members.items():
-        setattr(cls, name, member)
-    return cls
-
-
-@_accept_spellings
-@dataclass(frozen=True, repr=False)
+@dataclass(frozen=True)
 class StylizeSettings(SettingsFields):
     """Everything that determines the output, apart from the source.
 
     Options that aren't passed, or are None, take their values from the style file, and follow a change of
-    `style` through `dataclasses.replace`. The fields in `SPELLINGS` keep a deprecated name, which works too.
+    `style` through `dataclasses.replace`.
     """
 
     _: KW_ONLY
     # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
         look: ResolvedStyle = _UNRESOLVED
-        inference_size: int | Literal["auto", "full"] = "auto"
-        interpolate: int | Literal["auto"] = 1
-        keyframe_cache: Path | None = None
-        prestylized: Path | None = None
-        prestylized_fps: Fraction | None = None
-        shared_choices: Path | None = None
     else:
         look: InitVar[ResolvedStyle] = _UNRESOLVED
 
@@ -86,25 +45,11 @@ class StylizeSettings(SettingsFields):
         # A value that is passed wins over the style file even if it equals the default.
         settings = super().__new__(cls)
         positional = (item.name for item in fields(cls)[: len(args)])
-        vars(settings)["_passed"] = {*with_field_names(kwargs), *positional}
+        vars(settings)["_passed"] = {*kwargs, *positional}
         return settings
 
-    def __init_subclass__(cls, **options: Any) -> None:
-        """Let a subclass define `__post_init__(self)`, although `__init__` passes `look` to it."""
-        super().__init_subclass__(**options)
-        original = cls.__post_init__
-
-        def post_init(self: Self, *values: Any) -> None:
-            if values and isinstance(values[0], ResolvedStyle):
-                self._inherit(values[0])
-                values = values[1:]
-            original(self, *values)
-
-        if "look" not in signature(original).parameters:
-            cls.__post_init__ = post_init  # type: ignore[method-assign,assignment]
-
     def __post_init__(self, look: ResolvedStyle = _UNRESOLVED) -> None:  # noqa: RUF033 (no InitVar for mypy)
-        self._inherit(self.look if look is _UNRESOLVED else look)
+        self._inherit(look)
         convert_times(self)
         convert_rates(self)
         check_options(self)
@@ -121,15 +66,9 @@ class StylizeSettings(SettingsFields):
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
             )
-        if self.prestylized_fps is not None and not 0 < self.prestylized_fps <= 1000:
-            raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.prestylized_fps):g}")
+        if self.painted_fps is not None and not 0 < self.painted_fps <= 1000:
+            raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.painted_fps):g}")
         _ = self.reading  # `ReadSettings` validates its own fields
-
-    def __repr__(self) -> str:
-        values = (
-            f"{CURRENT_SPELLINGS.get(name, name)}={value!r}" for name, value in field_values(self).items()
-        )
-        return f"{type(self).__qualname__}({', '.join(values)})"
 
     def _inherit(self, previous: ResolvedStyle) -> None:
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
@@ -148,7 +87,13 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        look = replace(style, inherited=inherited, preparation=previous.preparation, is_default=is_default)
+        look = replace(
+            style,
+            inherited=inherited,
+            is_default=is_default,
+            preparation=previous.preparation,
+            known_orders=previous.known_orders,
+        )
         vars(self).update(inherited, look=look)
 
     @property
@@ -157,9 +102,25 @@ class StylizeSettings(SettingsFields):
         return self.look.file.base
 
     @property
-    def model_grade(self) -> Any:
-        """The part of the style's colour grade that its model applies, as an opaque value; None if none."""
-        return self._grades[0]
+    def style_source(self) -> StyleSource:
+        """Where the stylized frames come from."""
+        if self.painted_film is not None:
+            return PrestylizedSource(self.painted_film, self.painted_fps)
+        model = ModelSource(self.style, self.model, self._grades[0])
+        if (cache := self.carried) is None:
+            return model
+        return KeyframeSource(cache, None if self.style == str(cache) else model)  # see `with_keyframes`
+
+    @property
+    def model_source(self) -> ModelSource:
+        """The model that stylizes, or the one behind the keyframes, or else the style 'none'."""
+        source = self.style_source
+        source = source.background if isinstance(source, KeyframeSource) else source
+        return source if isinstance(source, ModelSource) else ModelSource()
+
+    @property
+    def has_keyframes(self) -> bool:
+        return isinstance(self.style_source, KeyframeSource)
 
     @property
     def _grades(self) -> tuple[ColourGrade | None, ColourGrade | None]:
@@ -177,13 +138,8 @@ class StylizeSettings(SettingsFields):
     @property
     def changes_image(self) -> bool:
         """Whether these settings change the image at all."""
-        has_style = self.model != "none" or any((self.like, self.prestylized, self.keyframe_cache))
+        has_style = self.model != "none" or any((self.like, self.painted_film, self.carried))
         return (has_style or self.effects.draws) and self.strength > 0
-
-    @property
-    def paints(self) -> bool:
-        """The former name of `changes_image`."""
-        return self.changes_image
 
     @property
     def effects(self) -> Effects:
@@ -207,6 +163,7 @@ class StylizeSettings(SettingsFields):
             self.fps,
             tone_map=self.tone_map,
             order=self.order,
+            known_orders=self.look.known_orders,
         )
 
 
@@ -217,12 +174,10 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
         ConfigError: a value is invalid.
     """
-    given: object = settings
-    settings = settings or None  # callers also pass {} for the defaults
-    if given and not isinstance(given, StylizeSettings):
+    if not isinstance(settings, StylizeSettings | None):
         advice = 'name a style as style="anime"'
         raise ArgumentTypeError(f"settings must be StylizeSettings, got {describe_value(settings)}; {advice}")
-    known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
+    known = [item.name for item in fields(settings or StylizeSettings)]
     for name in options:
         if name in ("painted", "propagation") and name not in known:
             advice = "pass the result of scenivid.keyframe_settings as the settings"
@@ -233,11 +188,15 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     if not options:
         return settings
     # A keyword is the caller's choice even where it equals what the former style gave.
-    passed = with_field_names(options)
-    inherited = {name: value for name, value in settings.look.inherited.items() if name not in passed}
-    is_default = settings.look.is_default and "style" not in passed
+    inherited = {name: value for name, value in settings.look.inherited.items() if name not in options}
+    is_default = settings.look.is_default and "style" not in options
     look = replace(settings.look, inherited=inherited, is_default=is_default)
-    return replace(settings, look=look, **passed)
+    return replace(settings, look=look, **options)
+
+
+def with_keyframes(settings: StylizeSettings, cache: Path, background: str | None = None) -> StylizeSettings:
+    """Return settings that render painted keyframes. Without a background, their style is `cache`."""
+    return replace(settings, style=str(cache) if background is None else background, carried=cache)
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:
@@ -264,5 +223,5 @@ def check_options(settings: Any) -> None:
     for item in fields(settings):
         value = getattr(settings, item.name)
         if item.name in OPTIONS and item.name != "codec" and not (value is None is item.default):
-            checked = OPTIONS[item.name].check(CURRENT_SPELLINGS.get(item.name, item.name), value)
+            checked = OPTIONS[item.name].check(item.name, value)
             object.__setattr__(settings, item.name, checked)

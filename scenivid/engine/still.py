@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
 from scenivid.machine.cores import use_threads
@@ -15,7 +14,7 @@ from scenivid.stages.pipeline import Stopwatch
 from scenivid.video.reading.reader import VideoReader
 
 
-def still_settings(settings: RunSettings) -> RunSettings:
+def still_settings(settings: StylizeSettings) -> StylizeSettings:
     """Turn off the options that need more than one frame: deflickering and `twos`."""
     return replace(settings, consistency=0.0, twos=False)
 
@@ -43,7 +42,7 @@ def stylize_frame(
     """
     height, width = frame.array.shape[2:]
     request = Request(
-        still_settings(RunSettings.of(settings)),
+        still_settings(settings),
         (height, width),
         select_device(settings.device),
         model_cache=cache or ModelCache(),

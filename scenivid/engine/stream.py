@@ -20,7 +20,6 @@ from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
@@ -79,27 +78,29 @@ def frames(
         ConfigError: the settings are incompatible.
     """
     with keywords_in_errors():
-        run = RunSettings.of(resolve_default(merge_settings(settings, options), stylizer))
+        settings = resolve_default(merge_settings(settings, options), stylizer)
         if not isinstance(source, Path | str):
-            clips = _arrays_to_clips(source, run.reading.rate_hz or RATE_HZ)
-            yield from stylize_clips(clips, run, stylizer=stylizer)
+            clips = _arrays_to_clips(source, settings.reading.rate_hz or RATE_HZ)
+            yield from stylize_clips(clips, settings, stylizer=stylizer)
             return
         path = Path(source)
         with (
-            open_video(path, run.decoder, run.start, run.duration, run.reading) as reader,
-            nullcontext() if has_own_flicker(run, path) else open_prestylized(run, reader) as prestylized,
+            open_video(path, settings.decoder, settings.start, settings.duration, settings.reading) as reader,
+            nullcontext()
+            if has_own_flicker(settings, path)
+            else open_prestylized(settings, reader) as prestylized,
         ):
-            colour = ColourConversion(reader.info, lut=run.lut)
-            run = prestylized.keep_size(run) if prestylized else run
-            shape = output_shape(run, reader.info.shape, reader.info.frames == 1)
+            colour = ColourConversion(reader.info, lut=settings.lut)
+            settings = prestylized.keep_size(settings) if prestylized else settings
+            shape = output_shape(settings, reader.info.shape, reader.info.frames == 1)
             reader.size = shape.height, shape.width
             converted, aspect = map(colour.before, reader.clips(1)), float(shape.sample_aspect)
-            yield from stylize_clips(converted, run, aspect, None, stylizer, prestylized, reader)
+            yield from stylize_clips(converted, settings, aspect, None, stylizer, prestylized, reader)
 
 
 def stylize_clips(
     clips: Iterator[Clip],
-    settings: RunSettings,
+    settings: StylizeSettings,
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
     stylizer: Stylizer | None = None,
@@ -168,14 +169,14 @@ class FrameStylizer:
         if not 0 < pixel_aspect < inf:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         shape = FrameShape(width, height)
-        run = RunSettings.of(resolve_default(settings, stylizer))
-        if run.size is not None and output_shape(run, shape)[:2] != shape[:2]:
+        settings = resolve_default(settings, stylizer)
+        if settings.size is not None and output_shape(settings, shape)[:2] != shape[:2]:
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)
         device, depth = select_device(settings.device), _DEPTHS[self._dtype]
         # Each call must return its own frame, so nothing may buffer frames or wait for later ones.
-        run = replace(run, serial=True, batch=1, interpolate=1, twos=False)
-        self._request = Request(run, self._shape, device, depth, stylizer, pixel_aspect=pixel_aspect)
+        settings = replace(settings, serial=True, batch=1, interpolate=1, twos=False)
+        self._request = Request(settings, self._shape, device, depth, stylizer, pixel_aspect=pixel_aspect)
         self._chain = build(self._request)
         cores = available_cores()
         self._threads = Threads(1, cores, max(1, cores // 2))  # there is one frame at a time

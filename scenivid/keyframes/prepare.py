@@ -22,8 +22,7 @@ from typing import Literal
 import numpy as np
 
 from scenivid.engine.run import with_keyframe_time
-from scenivid.engine.run_settings import with_keyframes
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframe_rendering.storage import save_index
@@ -79,16 +78,17 @@ class _Request:
 
     def locate_part(self, key: Iterable[object]) -> Path:
         """Return the cache file of a part of the index."""
-        return cache_path(self.source, replace(self.settings, paint=self.flow_side), [*key, *self.decoding])
+        return cache_path(
+            self.source, replace(self.settings, inference_size=self.flow_side), [*key, *self.decoding]
+        )
 
 
 def keyframe_settings(
     source: Path | str,
     painted: Painted,
     settings: StylizeSettings,
-    minutes: float = 3.0,
-    shown: ProgressFactory = lambda title, unit: nullcontext(lambda done, total: None),
     *,
+    shown: ProgressFactory = lambda title, unit: nullcontext(lambda done, total: None),
     over: str | None = None,
     propagation: str = "auto",
 ) -> StylizeSettings:
@@ -101,7 +101,6 @@ def keyframe_settings(
     Args:
         painted: an image that is painted over a frame of the video, a redrawn sheet, a folder of those, or a
             list of any of them. 'FILE@TIME' or a `PaintedImage` binds an image to a frame.
-        minutes: has no effect; it is accepted for compatibility.
         shown: opens a progress display. It takes a title and a unit, and returns a context manager for a
             callback that takes the frames done and their total.
         over: the style that shows through transparent keyframes, or 'none' for the video itself. Without it,
@@ -179,7 +178,7 @@ def _build_index(
     sampler = FrameSampler(folder, request.flow_side)
     with open_progress(f"looking through {source.name}", "frames") as progress:
         scan = scan_video(source, settings, progress, sampler)
-    search = FrameSearch(source, scan, replace(settings, paint=request.cel_side))
+    search = FrameSearch(source, scan, replace(settings, inference_size=request.cel_side))
     placed, warnings = place_keyframes(request.images, search, folder)
     _log_notes(warnings, logging.WARNING)
     transparent = any(keyframe.has_alpha for keyframe in placed)

@@ -30,7 +30,7 @@ _TIMEOUT_S = 20.0
 _JPEG_QUALITY = 90
 """From 1 to 100. Artefacts are hard to see at this quality, and a local connection has the bandwidth."""
 _AUTO_INTERVAL = 3
-"""With `key_frames='auto'`, one inference may take the time of this many frames."""
+"""With `interpolate='auto'`, one inference may take the time of this many frames."""
 _STABLE_FRAMES = 15
 """Frames at one size before it is reported, so that the sizes tried on the way are not."""
 SIDES = (1080, 720, 540, 480, 432, 360, 320, 288, 240, 216, 180, 144, 120, 96)
@@ -92,7 +92,7 @@ def run_live(
 
     Args:
         source: a camera, URL or file, as for `sources.open_stream`.
-        controls: the settings, which may change meanwhile; file options are ignored. With `key_frames`, one
+        controls: the settings, which may change meanwhile; file options are ignored. With `interpolate`, one
             inference may take the time of that many frames, and those that arrive meanwhile are warped from
             the previous output.
         show: receives each stylized frame as a JPEG.

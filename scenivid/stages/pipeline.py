@@ -20,9 +20,6 @@ from scenivid.machine.read_ahead import ReadAhead
 from scenivid.machine.slots import hold_slot
 
 STAGES = ("decode", "analyse", "stylize", "deflicker", "finish", "encode")
-FORMER_NAMES = {"analyse": "flow", "stylize": "translate", "deflicker": "steady", "interpolate": "between"}
-"""Stage names of earlier releases, which stored states and the `stages` key of reports use."""
-CURRENT_NAMES = {former: name for name, former in FORMER_NAMES.items()}
 QUEUE_DEPTH = 2
 """Parts that may wait between two stages: enough to overlap their work, and few enough to bound memory."""
 _MAX_PENDING = 4

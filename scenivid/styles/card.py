@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -12,13 +13,14 @@ from typing import Any
 
 from safetensors import SafetensorError, safe_open
 
-from scenivid.errors import CheckpointError, ConfigError
+from scenivid.errors import CheckpointError, ConfigError, join_names
 from scenivid.machine.arguments import check_collection, check_flag_fields
+from scenivid.renamed import rename_keys
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
 """Key of the card in the file's header."""
-VERSION = 1
+VERSION = 2
 """Version of the card format. Cards of newer versions are refused."""
 _MAX_HEADER_BYTES = 100_000_000
 """The limit of the safetensors library."""
@@ -31,6 +33,7 @@ MIN_MODEL_STRENGTH = 0.25
 DEFAULT_INFERENCE_SIZE = 540
 """Shorter side, in pixels, at which a model is assumed to be trained if its card doesn't say."""
 UNKNOWN_LICENCE = "unknown: ask the owners of the training pictures"
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -48,7 +51,7 @@ class ModelCard:
     """Whether the licences are known to allow commercial use; if not, loading logs a warning."""
     data: tuple[str, ...] = ()
     """The sources of the training data, each with its licence."""
-    paint: int | None = None
+    inference_size: int | None = None
     """Inference size that the model was trained for, as the shorter side in pixels; None for any."""
     ink: float | None = None
     """Default darkness of its outlines, 0..1; None if it outputs no outline map."""
@@ -72,8 +75,10 @@ class ModelCard:
         check_flag_fields(self, ModelCard)
         check_collection("data", self.data)
         object.__setattr__(self, "data", tuple(self.data))
-        if self.paint is not None and self.paint < 64:
-            raise ConfigError(f"a style's inference size must be at least 64 pixels, got {self.paint}")
+        if self.inference_size is not None and self.inference_size < 64:
+            raise ConfigError(
+                f"a style's inference size must be at least 64 pixels, got {self.inference_size}"
+            )
         if self.ink is not None and not 0 <= self.ink <= 1:
             raise ConfigError(f"a style's ink must be between 0 and 1, got {self.ink}")
         if not 0 <= self.flats <= 1:
@@ -86,11 +91,6 @@ class ModelCard:
             return {}
         faces = {"faces": "anime"} if self.draws_faces else {}
         return {"layers": "on", "line-width": self.line_width, **faces}
-
-    @property
-    def inference_size(self) -> int | None:
-        """The current name of `paint`, which weights files store."""
-        return self.paint
 
 
 _FIELD_TYPES: dict[str, Any] = {
@@ -203,7 +203,10 @@ def _parse_card(path: Path, text: str) -> ModelCard:
             raise CheckpointError(
                 f"{path} was written by a newer scenivid (card version {version}); update scenivid"
             )
+        values = rename_keys(values)
         known = {entry.name for entry in fields(ModelCard)}
+        if unknown := sorted(values.keys() - known):
+            _log.warning("%s: unknown keys of its model card are ignored: %s", path, join_names(unknown, 5))
         card = ModelCard(**{key: value for key, value in values.items() if key in known})
         json.dumps(asdict(card))  # rejects nesting that would overflow the stack later
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError, ConfigError) as exc:

@@ -26,6 +26,8 @@ def card_digest(card: ModelCard) -> str:
     """Hash a card. Fields at their defaults are left out, so that adding a field changes no digest."""
     defaults = plain_values(vars(ModelCard("", "")))
     values = {name: value for name, value in plain_values(vars(card)).items() if value != defaults.get(name)}
+    if "inference_size" in values:  # stored digests were computed with this key
+        values["paint"] = values.pop("inference_size")
     return hashlib.sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:20]
 
 

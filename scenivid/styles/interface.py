@@ -131,7 +131,7 @@ class Stylizer:
         if type(self).translate is Stylizer.translate:
             return self
         untiled_cpu = str(device) == "cpu" and tile is None
-        if untiled_cpu and engine in ("openvino", "onnx"):
+        if untiled_cpu and engine == "openvino":
             raise ConfigError(f"{self.card.name} can't run with --engine {engine}: use --engine auto")
         return TensorAdapter(self, tile, device, engine="own" if untiled_cpu else "torch")
 

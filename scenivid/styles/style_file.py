@@ -26,6 +26,7 @@ from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import misnamed_config
 from scenivid.machine.toml import format_toml, read_toml
 from scenivid.options import STYLE_FILES, options_used_in
+from scenivid.renamed import current_key
 
 OPTION_KEYS = tuple(name.replace("_", "-") for name in options_used_in(STYLE_FILES))
 """The command-line options that describe a style, rather than a source, an output or a machine."""
@@ -136,8 +137,7 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
 
 def as_toml(values: Mapping[str, Any]) -> str:
     """Format values as a style file. Paths must already be relative."""
-    spelled = {"inference-size" if key == "paint" else key: values[key] for key in KEYS if key in values}
-    return format_toml(spelled)
+    return format_toml({key: values[key] for key in KEYS if key in values})
 
 
 def _read_keys(path: Path) -> dict[str, Any]:
@@ -170,9 +170,7 @@ def _read_keys(path: Path) -> dict[str, Any]:
 def _normalise_keys(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
     normalised = {}
     for key, value in table.items():
-        name = key.lower().replace("_", "-")
-        if name == "inference-size" and not depth:
-            name = "paint"
+        name = (key.lower() if depth else current_key(key.lower())).replace("_", "-")
         if name in normalised:
             raise ConfigError(f"{name} is set twice")
         if isinstance(value, dict) and depth > 3:

@@ -16,7 +16,7 @@ from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
-from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
+from scenivid.engine.settings import StylizeSettings, check_options
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command
 from scenivid.machine.text import parse_time
@@ -43,7 +43,7 @@ STYLE_OPTIONS = ("style", *(name for name in resolved_style.STYLE_OPTIONS if nam
 """The options that make up a saved style: those of a style file, without the one that has no upload."""
 PAINTED = "painted"
 """The style name of jobs with painted keyframes, and the name of the folder that holds those."""
-_ALWAYS_SET = ("strength", "consistency", "paint")
+_ALWAYS_SET = ("strength", "consistency", "inference_size")
 """The options of a style that can't be None."""
 _MAX_KEYFRAMES = 200
 _VIDEO = Path("video.mp4")
@@ -68,7 +68,7 @@ class Choices(_StyleOptions):
     strength: float = StylizeSettings.strength
     ink: float | None = StylizeSettings.ink
     consistency: float = StylizeSettings.consistency
-    paint: int | str = StylizeSettings.paint
+    inference_size: int | str = StylizeSettings.inference_size
     start: float | None = None
     duration: float | None = None
     format: str | None = None
@@ -76,8 +76,6 @@ class Choices(_StyleOptions):
     on_error: str = StylizeSettings.on_error
     painted: tuple[str, ...] | None = None
     """Upload names of painted keyframes, which replace `style`. `NAME@SECONDS` binds one to a frame."""
-    minutes: object = None
-    """Ignored; earlier versions trained on the keyframes for this long."""
     hdr: str | None = None
     sky: str | None = None
     """One of `SKIES`, or an upload name. Here and below, None uses the style's value."""
@@ -140,7 +138,7 @@ class Choices(_StyleOptions):
         Raises:
             ConfigError: an option is unknown or out of range, or the style is not installed.
         """
-        values, known = with_field_names(values), [field.name for field in fields(cls)]
+        known = [field.name for field in fields(cls)]
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
@@ -148,7 +146,8 @@ class Choices(_StyleOptions):
         if "style" not in values:
             choices = replace(choices, style=choices._choose_default_style())
             if (hidden := HIDDEN_BY_ONLY.get(choices.only)) and getattr(choices, hidden) is None:
-                choices = replace(choices, **with_field_names({hidden: "keep"}))
+                kept: dict[str, Any] = {hidden: "keep"}
+                choices = replace(choices, **kept)
         has_style = choices.painted is None or choices.over is not None
         defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
         return replace(
@@ -219,7 +218,7 @@ class Choices(_StyleOptions):
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             needed = field.name in STYLE_OPTIONS or value != field.default
             if field.name in OPTIONS and value is not None and needed:
-                flag = "inference-size" if field.name == "paint" else field.name.replace("_", "-")
+                flag = field.name.replace("_", "-")
                 if isinstance(value, bool):
                     arguments.append(f"--{flag}" if value else f"--no-{flag}")
                 else:

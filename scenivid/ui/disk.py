@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -29,9 +31,14 @@ class Usage:
 
 
 def in_use(storage: Storage, queue: Queue) -> set[Path]:
-    """Return the files that jobs and saved styles need."""
-    saved = [style for user in storage.users() for style in saved_styles.load_all(storage, user)]
-    return queue.files() | {path for style in saved for path in style.files.values()}
+    """Return the files that jobs and saved styles need, including those that can't be loaded."""
+    used = queue.files()
+    for user in storage.users():
+        for record in (*saved_styles.upload_records(storage, user), *queue.jobs.unreadable):
+            with suppress(OSError):  # it has just been deleted
+                for upload_id in re.findall(rf"{UPLOAD}(\w+)", record.read_text("utf-8", "replace")):
+                    used.update(storage.uploads(user).glob(f"{upload_id}/*"))
+    return used
 
 
 def usage(storage: Storage, queue: Queue, user: str) -> Usage:

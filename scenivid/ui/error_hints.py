@@ -41,5 +41,7 @@ def explain_error(error: str, start: float | None = None) -> ErrorHint:
         return ErrorHint(error[: match.start()], ({"label": "Start over", "settings": {}},))
     if error.startswith(_MEMORY):
         label = f"Stylize at {_SMALLER_INFERENCE_SIDE}p"
-        return ErrorHint(_MEMORY, ({"label": label, "settings": {"paint": _SMALLER_INFERENCE_SIDE}},))
+        return ErrorHint(
+            _MEMORY, ({"label": label, "settings": {"inference_size": _SMALLER_INFERENCE_SIDE}},)
+        )
     return ErrorHint(error)

@@ -11,7 +11,6 @@ from typing import Any
 
 from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.styles.families import upscaled_size
@@ -74,10 +73,11 @@ def inference_pixels(size: tuple[int, int], choices: Choices) -> int:
     if settings.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
             card = card_of(settings.style)
-    run = RunSettings.of(settings)
-    side = inference_side(run, (card and card.inference_size) or DEFAULT_INFERENCE_SIZE, card)
-    small = enlarged_size(run, size, card) or inference_size(run, size, side)
-    larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
+    side = inference_side(settings, (card and card.inference_size) or DEFAULT_INFERENCE_SIZE, card)
+    small = enlarged_size(settings, size, card) or inference_size(settings, size, side)
+    larger = (
+        upscaled_size(card, size) if card and choices.inference_size == "auto" and small == size else None
+    )
     return prod(larger or small)
 
 
@@ -87,8 +87,7 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
     Raises:
         ConfigError: it would be too large.
     """
-    run = RunSettings.of(choices.job_settings())
-    shape = output_shape(run, FrameShape(size[1], size[0]), still)
+    shape = output_shape(choices.job_settings(), FrameShape(size[1], size[0]), still)
     return shape.height, shape.width
 
 
@@ -119,10 +118,13 @@ def _source_size(job: UiJob) -> tuple[int, int] | None:
 def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpeed | None:
     """Return the last finished job's speed; `same_model` requires this style and inference size."""
     for job in sorted(queue.finished(), key=lambda job: -(job.finished or 0)):
-        if same_model and (job.choices.style, job.choices.paint) != (choices.style, choices.paint):
+        if same_model and (job.choices.style, job.choices.inference_size) != (
+            choices.style,
+            choices.inference_size,
+        ):
             continue
         report = queue.jobs.report(job) or {}
-        size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("paint")))
+        size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("inference_size")))
         if size and report.get("frames", 0) >= _MIN_FRAMES and job.started and job.finished:
             source_size = _source_size(job) or (int(size[2]), int(size[1]))
             pixels = _frame_cost(source_size, job.choices) * _effects_factor(job.choices)

@@ -12,7 +12,6 @@ from scenivid.effects.layers import face_models
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import FacePoint, list_points
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
@@ -35,7 +34,7 @@ def describe_faces(
     """
     from scenivid.engine.people.face_paths import FaceSearch
 
-    extras = allow_face_models(RunSettings.of(settings))
+    extras = allow_face_models(settings)
     search = FaceSearch(source, time_s, settings.reading, extras=extras)
     points = list_points(settings.keep_face, settings.character)
     paths = _open_paths(source, points, settings, cache)
@@ -78,7 +77,7 @@ def reach_chosen_faces(
 def _open_paths(
     source: Path, points: list[str], settings: StylizeSettings, cache: ModelCache
 ) -> dict[str, FacePath]:
-    extras = allow_face_models(RunSettings.of(settings))
+    extras = allow_face_models(settings)
     return {
         one: cache.face_path(source, FacePoint.parse(one), settings.reading, None, extras) for one in points
     }

@@ -23,7 +23,6 @@ from scenivid.engine.output_size import output_shape
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
@@ -179,7 +178,7 @@ class LeadIn:
 
     def _request(self, source: SourceFile, settings: StylizeSettings) -> Request:
         size = source.height, source.width
-        return Request(RunSettings.of(settings), size, model_cache=self._models, still=source.still)
+        return Request(settings, size, model_cache=self._models, still=source.still)
 
     def _advance(
         self,
@@ -224,10 +223,10 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
     effects: dict[str, Any] = {"glow": 0.0, "faces": "anime" if settings.effects.faces else "keep"}
     return replace(
         settings,
-        style=RunSettings.of(settings).model.style,
+        style=settings.model_source.style,
         start=settings.start if settings.start and settings.start <= time_s else None,
         consistency=float(settings.consistency > 0),
-        keyframe_cache=None,
+        carried=None,
         keep_face=None,
         character=None,
         **defaults | effects,

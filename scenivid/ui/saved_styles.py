@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-import contextlib
+import logging
 import tomllib
 from dataclasses import dataclass, field, fields
 from pathlib import Path
@@ -16,9 +16,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError, InputError
+from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import atomic
 from scenivid.machine.toml import format_toml
+from scenivid.renamed import rename_keys
 from scenivid.style_tools.style_files import save_style
 from scenivid.ui.archive import stream_zip
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
@@ -31,6 +32,7 @@ _MAX_NAME_LENGTH = 60
 """Characters of a saved style's name; the rest is cut off."""
 _FILE_OPTIONS = ("sky", "like")
 """The options of a saved style that can be uploads."""
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -76,13 +78,20 @@ def save(storage: Storage, user: str, name: str, choices: Choices, thumbnail: by
 
 
 def load_all(storage: Storage, user: str) -> list[SavedStyle]:
-    """Load a user's saved styles, newest first, skipping those that can't be read."""
+    """Load a user's saved styles, newest first. Unreadable ones are logged and left on disk."""
     files = sorted(storage.saved_styles(user).glob("*.toml"), key=lambda file: -file.stat().st_mtime_ns)
     styles = []
     for file in files:
-        with contextlib.suppress(OSError, ValueError, TypeError, ConfigError, InputError):
+        try:
             styles.append(_read(storage, user, file))
+        except (OSError, ValueError, TypeError, ConfigError, InputError) as exc:
+            _log.warning("the saved style %s is skipped: %s", file, exc)
     return styles
+
+
+def upload_records(storage: Storage, user: str) -> list[Path]:
+    """The files that name the uploads of a user's saved styles, whether or not those can be read."""
+    return [file for option in _FILE_OPTIONS for file in storage.saved_styles(user).glob(f"*.{option}")]
 
 
 def file_of(storage: Storage, user: str, style_id: str, suffix: str) -> Path:
@@ -126,8 +135,11 @@ def _files(storage: Storage, user: str, choices: Choices) -> Files:
 
 def _read(storage: Storage, user: str, file: Path) -> SavedStyle:
     text = file.read_text(encoding="utf-8")
+    stored = rename_keys(tomllib.loads(text))
     known = {field.name for field in fields(Choices)}
-    values = {key: value for key, value in tomllib.loads(text).items() if key in known}
+    if unknown := sorted(stored.keys() - known):
+        _log.warning("%s: unknown keys are ignored: %s", file, join_names(unknown, 5))
+    values = {key: value for key, value in stored.items() if key in known}
     for option in _FILE_OPTIONS:
         if file.with_suffix(f".{option}").is_file():
             values[option] = file.with_suffix(f".{option}").read_text(encoding="utf-8")

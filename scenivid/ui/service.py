@@ -52,7 +52,7 @@ _PREVIEW_WAIT_S = 5.0
 """Seconds for which a video preview waits for the analysis of its shot, before it starts without."""
 _WARM_UP_SIDE = 1080
 """Shorter side, in pixels, to which a warm-up reduces an image, because a job may have to wait for it."""
-_LOADING_OPTIONS = ("style", "strength", "paint", "quality", "size", "sky", "faces", "only")
+_LOADING_OPTIONS = ("style", "strength", "inference_size", "quality", "size", "sky", "faces", "only")
 """The options that change which models are loaded, or the size for which they are compiled."""
 _log = logging.getLogger(__name__)
 

@@ -64,7 +64,7 @@ def compare(
     *,
     stacked: bool = False,
     wipe: bool = False,
-    upright: bool = False,
+    vertical: bool = False,
     start: Fraction | None = None,
     duration: Fraction | None = None,
     overwrite: bool = False,
@@ -92,13 +92,13 @@ def compare(
         second: on the right, or below.
         stacked: one above the other instead of side by side.
         wipe: show one frame, in which a line wipes from `first` to `second` and back.
-        upright: crop to a vertical 4:5 frame, for phones.
+        vertical: crop to a vertical 4:5 frame, for phones.
         start: seconds of `first` to skip; None finds where `second` begins.
         duration: maximum length in seconds.
         overwrite: replace an output that exists.
         progress: called with frames done and expected.
         strip_location: leave out the GPS location of `first`.
-        shape: one of `SHAPES`, which replaces `upright`. A wipe then ends on `second`. Two videos are
+        shape: one of `SHAPES`, which replaces `vertical`. A wipe then ends on `second`. Two videos are
             arranged so that the least is cropped, unless they are `stacked`.
         alone: show only `second`.
         labels: write "Before" on `first`, and "After" on `second`.
@@ -133,7 +133,7 @@ def compare(
         length_s = float(info.duration or _WIPE_PERIOD_S)
         aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]
         size = info.height, round(info.width * aspects[0])
-        layout = _Layout.of(*size, stacked, wipe or alone, upright, shape, full_width)
+        layout = _Layout.of(*size, stacked, wipe or alone, vertical, shape, full_width)
         output_info = replace(
             info,
             width=layout.width,
@@ -203,7 +203,7 @@ class _Layout:
         width: int,
         stacked: bool,
         single: bool,
-        upright: bool,
+        vertical: bool,
         shape: str | None,
         full_width: bool = False,
     ) -> _Layout:
@@ -218,7 +218,7 @@ class _Layout:
             return cls(unit * down // (2 if axis == 1 else 1), unit * across // (2 if axis == 2 else 1), axis)
         if shape:
             axis = 1 if axis and width > height else axis
-        elif upright:
+        elif vertical:
             axis = None if single else 1 if width >= height else 2
             total_width = min(_MAX_WIDTH, width if axis != 2 else 2 * width)
             height = total_width * 5 // 4 // (2 if axis == 1 else 1)

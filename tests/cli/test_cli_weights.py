@@ -146,19 +146,6 @@ def test_fetching_needs_a_name_or_all(capsys: pytest.CaptureFixture[str]) -> Non
     assert _run(capsys, "weights", "fetch")[0] == _run(capsys, "weights", "fetch", "dino", "--all")[0] == 2
 
 
-def test_models_is_another_word_for_styles(capsys: pytest.CaptureFixture[str]) -> None:
-    assert _run(capsys, "models", "list", "--json") == _run(capsys, "styles", "list", "--json")
-
-
-@pytest.mark.parametrize("name", ["aozora", "cel", "gouache", "manga"])
-def test_the_json_of_a_style_keeps_its_earlier_keys(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    listed = {card["name"]: card for card in json.loads(_run(capsys, "styles", "list", "--json")[1])}
-    for card in listed[name], json.loads(_run(capsys, "styles", "info", name, "--json")[1]):
-        for key in "held_out", "e_warp_over_source", "noise_response", "ms_per_frame":
-            assert card["figures"][key] is None
-        assert card["params"]["look"]["tint_a"] is card["params"]["look"]["tint_b"] is None
-
-
 @pytest.mark.parametrize("name", [*presets(), "cel.toml"])
 def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
     name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

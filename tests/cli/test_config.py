@@ -55,7 +55,7 @@ def test_the_command_line_is_above_the_environment_above_the_file(
     monkeypatch.setenv("SCENIVID_STYLE", "environment")
     monkeypatch.setenv("SCENIVID_STRENGTH", "0.25")
     assert _run("stylize", "a.mp4", "b.mp4", "--style", "flag") == 0
-    assert (parsed["style"], parsed["strength"], parsed["crf"], parsed["paint"]) == (
+    assert (parsed["style"], parsed["strength"], parsed["crf"], parsed["inference_size"]) == (
         "flag",
         0.25,
         20.0,
@@ -95,9 +95,7 @@ def test_options_of_a_command_in_a_group(home: Path) -> None:
 def test_every_shared_option_can_be_a_top_level_key(home: Path) -> None:
     from scenivid.cli.options import SHARED
 
-    assert {"style", "strength", "device", "inference-size", "paint", "engine", "progress", "quiet"} <= set(
-        SHARED
-    )
+    assert {"style", "strength", "device", "inference-size", "engine", "progress", "quiet"} <= set(SHARED)
     (home / "config.toml").write_text(
         'style = "cel"\nstrength = 1\nbatch = 2\ntile = "none"\nfps = 23.976\nquiet = true\nlog-file = "x"\n'
         'flow_weights = "raft.pth"\n'

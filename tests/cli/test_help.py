@@ -50,5 +50,4 @@ def test_help_is_short_and_help_all_explains_the_rest(name, capsys, monkeypatch)
     assert short.index("Example") < short.index("Common options")
     assert "--max-pixels" in short and "--max-pixels INTEGER" not in short
     assert "--max-pixels INTEGER" in full
-    assert "--minutes NUMBER" not in short
     assert name not in ("stylize", "batch") or "--quality draft|standard|best" in short.replace("[", "")

@@ -11,7 +11,6 @@ import click
 import pytest
 
 from scenivid.cli.applicability import STYLE_RULES, find_inapplicable
-from scenivid.cli.command import spellings
 from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.cli.config import read_defaults
 from scenivid.effects.settings import Effects
@@ -54,7 +53,7 @@ def test_without_options_the_command_line_means_the_default_settings() -> None:
 
 def test_declared_limits_are_those_of_the_code_behind() -> None:
     assert StylizeSettings.consistency == DEFAULT_CONSISTENCY
-    assert OPTIONS["key_frames"].maximum == MAX_INTERVAL
+    assert OPTIONS["interpolate"].maximum == MAX_INTERVAL
     assert OPTIONS["flow"].choices == ESTIMATORS
     assert set(OPTIONS["decoder"].choices) == set(DECODERS) and set(OPTIONS["stream"].choices) == set(STREAMS)
 
@@ -65,8 +64,8 @@ def test_declared_limits_are_those_of_the_code_behind() -> None:
         ({"strength": 1.5}, "strength must be 0 to 1, got 1.5"),
         ({"ink": float("nan")}, "ink must be 0 to 1, got nan"),
         ({"consistency": None}, "consistency must be 0 to 1, got None"),
-        ({"paint": 8}, "inference_size must be auto, full or at least 64, got 8"),
-        ({"key_frames": 2.5}, "interpolate must be auto or 1 to 4, got 2.5"),
+        ({"inference_size": 8}, "inference_size must be auto, full or at least 64, got 8"),
+        ({"interpolate": 2.5}, "interpolate must be auto or 1 to 4, got 2.5"),
         ({"guard": "maybe"}, "guard must be one of off, on, got 'maybe'"),
         ({"batch": True}, "batch must be auto or at least 1, got True of type bool"),
     ],
@@ -96,7 +95,7 @@ def _parse(arguments, defaults=None):
         return settings_from({k: v for k, v in context.params.items() if k in OPTIONS or "onnx" in k})
 
 
-@pytest.mark.parametrize(("name", "flag"), [(name, flag) for name in OPTIONS for flag in spellings(name)])
+@pytest.mark.parametrize(("name", "flag"), [(name, f"--{name.replace('_', '-')}") for name in OPTIONS])
 def test_an_option_has_the_same_value_and_type_in_every_interface(name, flag, tmp_path):
     file, toml, key = tmp_path / "image.png", tmp_path / "a.toml", flag[2:].replace("-", "_")
     file.touch()

@@ -1,4 +1,4 @@
-"""A command's findings go to stdout, and stay on stderr for the scripts that read them there."""
+"""A command's findings go to stdout."""
 
 import json
 import os
@@ -39,10 +39,10 @@ def run_process(command, stdout, stderr):
 
 
 @pytest.mark.parametrize("command", FINDINGS)
-def test_separate_files_both_get_the_findings(run, command):
+def test_only_stdout_gets_the_findings(run, command):
     out, err = run(command)
     assert all(finding in out for finding in FINDINGS[command])
-    assert out in err and out != err
+    assert not any(finding in err for finding in FINDINGS[command])
 
 
 @pytest.mark.parametrize("command", FINDINGS)
@@ -57,10 +57,6 @@ def test_json_progress_and_quiet_keep_stdout_empty(run):
     assert run(f"{BATCH} --quiet") == ("", "")
 
 
-def test_joined_streams_get_the_findings_once():
-    assert run_process(FLICKER, subprocess.PIPE, subprocess.STDOUT).stdout.count("omit --quick") == 1
-
-
 @pytest.mark.skipif(os.name == "nt", reason="Windows reports a closed pipe as an invalid argument")
 def test_a_closed_pipe_has_its_own_exit_status():
     reader, writer = os.pipe()
@@ -69,8 +65,7 @@ def test_a_closed_pipe_has_its_own_exit_status():
         assert run_process(BATCH, pipe, subprocess.DEVNULL).returncode == 141
 
 
-def test_a_terminal_gets_no_copy_but_the_log_file_does(run, monkeypatch, tmp_path):
-    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+def test_the_log_file_gets_a_copy(run, tmp_path):
     out, err = run(f"{BATCH} --log-file log.txt")
     assert "1 source: 1 done" in out and "1 source" not in err and "remarks" not in err
     assert "1 source: 1 done" in (tmp_path / "log.txt").read_text()

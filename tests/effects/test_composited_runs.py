@@ -22,7 +22,6 @@ from scenivid.effects.textures.parameters import TEXTURES
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
-from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import InputError
 from scenivid.imaging.canvas import Canvas
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -140,7 +139,7 @@ def _assert_resume_and_workers_agree(pans, tmp_path, settings):
 def _by_backend(pans, settings, device, tensors):
     if tensors:  # as on a GPU; converting the module to OpenVINO would take seconds
         settings = replace(settings, engine="torch")
-    chain = build(Request(RunSettings.of(settings), (96, 160), device, tensors=tensors))
+    chain = build(Request(settings, (96, 160), device, tensors=tensors))
     with (
         open_video(pans) as reader,
         chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,

@@ -14,7 +14,7 @@ from scenivid.stages.shots import SegmentLengths
 pytestmark = pytest.mark.torch
 
 
-@pytest.mark.parametrize("options", [{}, {"twos": True}, {"key_frames": 3}])
+@pytest.mark.parametrize("options", [{}, {"twos": True}, {"interpolate": 3}])
 def test_only_gives_the_same_bytes_when_resumed_shared_or_serial(tmp_path, monkeypatch, options):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(6, 3))
     portrait = cv2.imread(str(Path(__file__).with_name("portraits.jpg")), cv2.IMREAD_COLOR_RGB)[:, :320]

@@ -16,7 +16,6 @@ from scenivid.effects import layers
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session
 from scenivid.engine.build import Request
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.imaging.trees import leaves
 from scenivid.pixels import Clip
@@ -42,7 +41,7 @@ QUARTER = RATE // 4
 
 def decide(frames):
     """The `ShotState` after each frame."""
-    analyser = ShotAnalyser(Request(RunSettings.of(StylizeSettings("ink", sky="auto")), frames[0].shape[:2]))
+    analyser = ShotAnalyser(Request(StylizeSettings("ink", sky="auto"), frames[0].shape[:2]))
     clips = (np.ascontiguousarray(frame.transpose(2, 0, 1))[None] for frame in frames)
     return [analyser.step(Clip(clip, (Fraction(number, RATE),))) for number, clip in enumerate(clips)]
 

@@ -41,7 +41,7 @@ def test_everything_is_measured_at_every_size(
     assert stopped.value.code == 0
     assert printed["machine"]["device"] == "cpu" and printed["machine"]["cores"] >= 1
     found = {(timing["stage"], timing["size"]) for timing in printed["timings"] if timing["ms_per_frame"] > 0}
-    stages = ("decode", "flow", "translate", "steady", "finish", "encode")
+    stages = ("decode", "analyse", "stylize", "deflicker", "finish", "encode")
     assert {(stage, size) for stage in stages for size in ("96x64", "120x72")} <= found
     assert [one["size"] for one in printed["runs"]] == ["96x64", "120x72"]
     assert [one["size"] for one in printed["runs_fp32"]] == ["96x64", "120x72"]

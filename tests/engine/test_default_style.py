@@ -165,17 +165,8 @@ def test_the_last_note_tells_how_to_keep_what_was_replaced(clip, monkeypatch, op
 @pytest.mark.parametrize(("began_at", "side"), [("1280x720", 720), ("960x540", "auto")])
 def test_a_stopped_run_with_a_sky_keeps_its_inference_size(clip, tmp_path, began_at, side):
     settings = StylizeSettings("scene", sky="day")
-    journal = Journal(tmp_path, fingerprint_of(clip, settings), resolved={"paint": began_at})
+    journal = Journal(tmp_path, fingerprint_of(clip, settings), resolved={"inference_size": began_at})
     assert journal.pin(settings).inference_size == side
-
-
-def test_settings_and_reports_print_current_names_and_keep_the_former_keys(clip):
-    assert "inference_size=360" in (text := repr(StylizeSettings(paint=360)))
-    report = scenivid.Report(1, 1.0, 1.0, clip, {"deflicker": 0.5}, {"paint": "64x64", "agreed": None}, ())
-    assert not any(former in text + repr(report) for former in ("paint", "agreed", "carried", "steady"))
-    values = report.as_json()
-    assert values["settings"]["paint"] == values["settings"]["inference_size"] == "64x64"
-    assert (values["stages"], values["timings"]) == ({"steady": 0.5}, {"deflicker": 0.5})
 
 
 def test_without_openvino_the_default_has_no_layers_and_says_so(monkeypatch):

@@ -263,7 +263,7 @@ def test_a_resumed_or_split_run_has_one_note_on_its_flashes(tmp_path, monkeypatc
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7, 5))
     shots = np.where(TIMES < 12, pan(), pan(1))
     video = write(tmp_path / "in.mkv", shots * np.where(np.isin(TIMES, (5, 22)), 1, 0.5))
-    settings = scenivid.StylizeSettings("none", prestylized=video, device="cpu", resume=True)
+    settings = scenivid.StylizeSettings("none", painted_film=video, device="cpu", resume=True)
 
     def render(progress):
         if is_split:
@@ -399,7 +399,7 @@ def test_the_report_of_a_single_video_has_the_keys_of_that_of_two(source, consis
         scenivid.deflicker_video(source, one, source.with_name("out.mp4"), **options).as_json()
         for one in videos
     )
-    for key in "settings", "stages", "timings":
+    for key in "settings", "timings":
         assert single[key].keys() >= two[key].keys()
 
 

@@ -15,7 +15,6 @@ from small_runs import FRAMES, IDENTITY, SMALL, Failing, random_style, read_arra
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.session import expected_frames
 from scenivid.errors import OutputError
 from scenivid.machine.lazy import torch
@@ -92,7 +91,7 @@ def test_threads_dont_affect_the_output(
         return chain
 
     monkeypatch.setattr("scenivid.engine.session.build", record_workers)
-    settings = replace(IDENTITY, style=any_style, paint=paint)
+    settings = replace(IDENTITY, style=any_style, inference_size=paint)
     monkeypatch.setattr("scenivid.engine.build.available_cores", lambda: 2)
     usual, times = _run(clip, "usual.mkv", settings)
     monkeypatch.setattr("scenivid.engine.build.available_cores", lambda: 1)
@@ -144,16 +143,16 @@ def test_start_and_duration_choose_frames_by_time(clip: Path) -> None:
 def test_the_report_says_what_was_done(clip: Path, style: str) -> None:
     report = stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, style=style))
     printed = report.as_json()
-    assert {"frames", "seconds", "fps", "output", "stages", "settings"} <= printed.keys()
-    assert set(printed["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
-    assert printed["frames"] == FRAMES and all(seconds > 0 for seconds in printed["stages"].values())
+    assert {"frames", "seconds", "fps", "output", "timings", "settings"} <= printed.keys()
+    assert set(printed["timings"]) == {"decode", "stylize", "analyse", "deflicker", "finish", "encode"}
+    assert printed["frames"] == FRAMES and all(seconds > 0 for seconds in printed["timings"].values())
     assert printed["settings"]["flow"] == "dis" and printed["settings"]["device"] == "cpu"
     assert printed["settings"]["engine"] == "openvino"
 
 
 def test_a_large_frame_is_stylized_at_the_inference_size_and_keeps_its_size(clip: Path, style: str) -> None:
-    report = stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, style=style, paint=64))
-    assert report.settings["paint"] == "96x64"
+    report = stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, style=style, inference_size=64))
+    assert report.settings["inference_size"] == "96x64"
     seen: list[tuple[int, ...]] = []
 
     class Looking(Failing):
@@ -163,11 +162,11 @@ def test_a_large_frame_is_stylized_at_the_inference_size_and_keeps_its_size(clip
             seen.append(tuple(image.shape[-2:]))
             return image, None
 
-    settings = replace(IDENTITY, paint=64)
+    settings = replace(IDENTITY, inference_size=64)
     large = clip.with_name("large.mkv")
     _enlarged(clip, large, 3)
     report = stylize(large, clip.with_name("done.mkv"), settings, stylizer=Looking(RuntimeError()))
-    assert set(seen) == {(64, 96)} and report.settings["paint"] == "96x64"
+    assert set(seen) == {(64, 96)} and report.settings["inference_size"] == "96x64"
     after, _ = read_array(clip.with_name("done.mkv"))
     before, _ = read_array(large)
     assert after.shape == before.shape
@@ -193,9 +192,7 @@ def test_a_chain_resumes_from_the_state_of_another(clip: Path, style: str, tenso
 
     def chain() -> Chain:
         device, segments = torch.device("cpu") if tensors else "cpu", SegmentLengths(5)
-        return build(
-            Request(RunSettings.of(settings), (64, 96), device, tensors=tensors, segment_lengths=segments)
-        )
+        return build(Request(settings, (64, 96), device, tensors=tensors, segment_lengths=segments))
 
     whole = chain()
     with whole.running(whole.parts(clips), Stopwatch()) as results:
@@ -220,7 +217,7 @@ class _Tinting(Failing):
 
 @pytest.mark.parametrize("paint", ["full", 64])
 def test_the_tensor_path_matches_the_plane_path(clip: Path, paint: int | str, device: torch.device) -> None:
-    settings, style = replace(IDENTITY, paint=paint), _Tinting(RuntimeError())
+    settings, style = replace(IDENTITY, inference_size=paint), _Tinting(RuntimeError())
     large = clip.with_name("large.mkv")
     _enlarged(clip, large, 2)
     with open_video(large) as reader:
@@ -228,7 +225,7 @@ def test_the_tensor_path_matches_the_plane_path(clip: Path, paint: int | str, de
     results = []
     for tensors in (False, True):
         where = device if tensors else torch.device("cpu")
-        chain = build(Request(RunSettings.of(settings), (128, 192), where, stylizer=style, tensors=tensors))
+        chain = build(Request(settings, (128, 192), where, stylizer=style, tensors=tensors))
         source = clips if tensors else [one for part in clips for one in _singles(part)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
             results.append(np.concatenate([part.result.array for part in parts]))

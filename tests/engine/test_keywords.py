@@ -22,14 +22,9 @@ def test_stylize_and_frames_take_the_fields_as_keywords(clip, tmp_path):
     assert [frame.pixels.shape for frame in scenivid.frames(clip, **options)] == [(32, 48, 3)] * 5
 
 
-def test_empty_settings_are_the_defaults(clip):
-    assert merge_settings({}, {}) == StylizeSettings()
-    assert len(list(scenivid.frames(clip, {}, style="none", duration=0.2))) == 5
-
-
 def test_keywords_override_the_settings_and_the_style():
     merged = merge_settings(StylizeSettings(crf=20), {"style": "anime", "inference_size": 360})
-    assert merged == StylizeSettings(style="anime", paint=360, crf=20)
+    assert merged == StylizeSettings(style="anime", inference_size=360, crf=20)
     assert merge_settings(StylizeSettings("anime"), {"style": "cel", "faces": "anime"}).faces == "anime"
 
 
@@ -39,6 +34,7 @@ def test_keywords_override_the_settings_and_the_style():
         (None, {"stlye": "cel"}, "did you mean style"),
         (None, {"painted": "key.png"}, "keyframe_settings"),
         ("anime", {}, 'style="anime"'),
+        ({}, {}, "settings must be StylizeSettings"),
     ],
 )
 def test_a_wrong_argument_gets_advice(settings, options, advice):

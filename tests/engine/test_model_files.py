@@ -9,7 +9,6 @@ from scenivid.engine.build import Request, build
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Journal, read_journal
 from scenivid.engine.resume.model_files import identify_models
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.styles.interface import Stylizer
@@ -26,11 +25,7 @@ from scenivid.weights import wheel
 )
 def test_a_chain_names_its_models(options, names):
     assert (
-        set(
-            build(
-                Request(RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), (64, 96))
-            ).resolved["models"]
-        )
+        set(build(Request(StylizeSettings(**{"style": "aozora"} | options), (64, 96))).resolved["models"])
         == names
     )
 
@@ -43,11 +38,7 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
     def resolve(installed):
         monkeypatch.setattr(wheel, "find_extras", lambda *_: {name: file} if installed else {})
         loaded = {"flow": "dis", "face_models": "loaded"}
-        return {
-            "models": identify_models(
-                RunSettings.of(StylizeSettings("aozora", faces="anime")), Stylizer(), loaded, True
-            )
-        }
+        return {"models": identify_models(StylizeSettings("aozora", faces="anime"), Stylizer(), loaded, True)}
 
     fingerprint = Fingerprint("a", "b", {"order": "auto"})
     Journal(tmp_path, fingerprint, resolved=resolve(at_first)).write()
@@ -61,7 +52,7 @@ def test_a_resumed_run_ignores_an_optional_model_that_has_arrived_since(tmp_path
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     extra = replace(wheel.EXTRAS["yunet"], sha256=hashlib.sha256(b"1").hexdigest())
     monkeypatch.setitem(wheel.EXTRAS, "yunet", extra)
-    settings = RunSettings.of(StylizeSettings("aozora", faces="anime"))
+    settings = StylizeSettings("aozora", faces="anime")
     run = settings, Stylizer(), {"flow": "dis", "face_models": "loaded"}, True
     at_first = identify_models(*run)
     extra.path.parent.mkdir(parents=True)

@@ -12,7 +12,6 @@ import pytest
 from scenivid.engine.build import Request, build
 from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.plan import Plan, make_plan
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Layout
@@ -38,15 +37,15 @@ TABLE = [
      dict(small=(720, 1280), tensors=False, yuv=True, bands=None, interval=1, batch=1, workers=4, ink=0.5,
           queue_depth=1, flow="auto", reported={}, notes=0)),
     ({"glow": 0.5}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=3, workers=2)),
-    ({"paint": "full"}, HD, FAST, CPU, dict(bands=4)),
+    ({"inference_size": "full"}, HD, FAST, CPU, dict(bands=4)),
     ({"quality": "best", "glow": 0.5}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=None, workers=2)),
     ({"quality": "draft"}, HD, FAST, CPU, dict(small=(360, 640), effort=Effort.ROUGH, interval=1)),
-    ({"quality": "draft"}, HD, RECURRENT, CPU, dict(interval=4, reported={"key_frames": 4})),
+    ({"quality": "draft"}, HD, RECURRENT, CPU, dict(interval=4, reported={"interpolate": 4})),
     ({"quality": "draft"}, LIVE, RECURRENT, CPU, dict(interval=1, reported={})),
     ({"quality": "draft"}, HD, RECURRENT, GPU, dict(tensors=True, interval=1)),
     ({}, TINY, FAST, CPU, dict(small=(144, 256), queue_depth=2)),
-    ({"paint": "full", "ink": 0.0}, HD, FAST, CPU, dict(small=(1080, 1920), ink=0.0)),
-    ({"paint": 200}, HD, FAST, CPU, dict(small=(200, 356))),
+    ({"inference_size": "full", "ink": 0.0}, HD, FAST, CPU, dict(small=(1080, 1920), ink=0.0)),
+    ({"inference_size": 200}, HD, FAST, CPU, dict(small=(200, 356))),
     ({"guard": "on"}, HD, FAST, CPU, dict(guard=True)),
     ({"like": Path("a.png")}, HD, FAST, CPU, dict(workers=1)),
     ({"consistency": 0.0}, HD, FAST, CPU, dict(flow="none", consistency=0)),
@@ -59,21 +58,21 @@ TABLE = [
     ({"twos": True}, HD, FAST, replace(GPU, name="mps"), dict(tensors=False, serial=True)),
     ({}, TINY, FAST, GPU, dict(batch=32)),
     ({"batch": 3}, HD, FAST, replace(CPU, tensors=True), dict(tensors=True, batch=3)),
-    ({"key_frames": 3}, HD, FAST, CPU,
-     dict(interval=3, flow="dis", reported={"key_frames": 3})),
-    ({"key_frames": "auto"}, HD, FAST, GPU, dict(tensors=True, interval=1, reported={"key_frames": 1})),
-    ({"key_frames": "auto"}, HD, RECURRENT, GPU,
-     dict(tensors=False, interval=4, flow="dis", reported={"key_frames": 4, "planes": True})),
-    ({"key_frames": 2, "flow": "raft-small"}, HD, FAST, GPU, dict(tensors=True, interval=1, notes=1)),
-    ({"twos": True, "key_frames": 2}, HD, FAST, CPU,
-     dict(twos=True, interval=1, notes=0, reported={"key_frames": 1, "twos": True})),
+    ({"interpolate": 3}, HD, FAST, CPU,
+     dict(interval=3, flow="dis", reported={"interpolate": 3})),
+    ({"interpolate": "auto"}, HD, FAST, GPU, dict(tensors=True, interval=1, reported={"interpolate": 1})),
+    ({"interpolate": "auto"}, HD, RECURRENT, GPU,
+     dict(tensors=False, interval=4, flow="dis", reported={"interpolate": 4, "planes": True})),
+    ({"interpolate": 2, "flow": "raft-small"}, HD, FAST, GPU, dict(tensors=True, interval=1, notes=1)),
+    ({"twos": True, "interpolate": 2}, HD, FAST, CPU,
+     dict(twos=True, interval=1, notes=0, reported={"interpolate": 1, "twos": True})),
     ({"twos": True, "consistency": 0.0}, HD, FAST, CPU,
      dict(consistency=0, notes=1, reported={"twos": False})),
     ({"twos": True}, HD, GAPS, CPU, dict(twos=False, interval=4, notes=1)),
     ({"quality": "draft"}, HD, GAPS, CPU, dict(small=(480, 854))),
     ({"carried": Path("keys")}, HD, KEYFRAMES, GPU,
      dict(tensors=False, consistency=0, reported={"planes": True})),
-    ({"paint": 200}, HD, IDENTITY, CPU, dict(small=(1080, 1920), consistency=0.0, flow="none")),
+    ({"inference_size": 200}, HD, IDENTITY, CPU, dict(small=(1080, 1920), consistency=0.0, flow="none")),
     ({"twos": True}, HD, None, CPU, dict(small=(1080, 1920), yuv=True, consistency=0, notes=1)),
     ({}, HD, None, GPU, dict(tensors=False, yuv=False, batch=1)),
     ({}, HD, DRAWN, CPU, dict(small=(540, 960), layered=False, matte=False, strokes=(1080, 1920), flats=1)),
@@ -93,7 +92,7 @@ TABLE = [
     ({"quality": "draft"}, HD, DRAWN, CPU, dict(interval=4, strokes=(360, 640), inbetweens=False)),
     (CELS, HD, replace(DRAWN, context=16), CPU,
      dict(inbetweens=True, bands=2, step_motion=False, effort=Effort.SHARP)),
-    (CELS | {"key_frames": 2}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS | {"interpolate": 2}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"twos": True}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"only": "people"}, HD, DRAWN, CPU, dict(inbetweens=False)),
@@ -105,8 +104,8 @@ TABLE = [
     (CELS, SourceFacts((512, 512)), DRAWN, CPU, dict(small=(512, 512))),
     (CELS, TINY, DRAWN, GPU, dict(small=(216, 384))),
     (CELS | {"quality": "draft"}, TINY, DRAWN, CPU, dict(small=(144, 256))),
-    (CELS | {"paint": "full"}, TINY, DRAWN, CPU, dict(small=(144, 256))),
-    (CELS | {"paint": 720}, TINY, DRAWN, CPU, dict(small=(144, 256))),
+    (CELS | {"inference_size": "full"}, TINY, DRAWN, CPU, dict(small=(144, 256))),
+    (CELS | {"inference_size": 720}, TINY, DRAWN, CPU, dict(small=(144, 256))),
     ({}, TINY, DRAWN, CPU, dict(small=(144, 256))),
     (CELS | {"line_width": 2}, HD, DRAWN, CPU, dict(lines=2, face_lines=2, notes=0)),
     (CELS | {"strength": 0.25}, HD, WEAK, CPU,
@@ -140,25 +139,23 @@ def _summary(plan: Plan) -> dict[str, Any]:
 
 @pytest.mark.parametrize(("options", "source", "model", "device", "expected"), TABLE)
 def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model, device, expected) -> None:
-    plan = make_plan(RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), source, model, device)
+    plan = make_plan(StylizeSettings(**{"style": "aozora"} | options), source, model, device)
     assert {name: _summary(plan)[name] for name in expected} == expected
-    assert plan == make_plan(
-        RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), source, model, device
-    )
+    assert plan == make_plan(StylizeSettings(**{"style": "aozora"} | options), source, model, device)
     if model is not None:
         assert {"inference size", "backend", "workers", "batch"} <= set(plan.reasons)
         assert plan.reasons["frame schedule"].startswith(plan.schedule.kind)
 
 
 def test_a_plan_is_frozen() -> None:
-    plan = make_plan(RunSettings.of(StylizeSettings("aozora")), HD, FAST, CPU)
+    plan = make_plan(StylizeSettings("aozora"), HD, FAST, CPU)
     with pytest.raises(FrozenInstanceError):
         plan.batch = 2  # type: ignore[misc]
 
 
 def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.DEBUG, "scenivid"):
-        build(Request(RunSettings.of(StylizeSettings(style="none", glow=0.5)), (64, 96)))
+        build(Request(StylizeSettings(style="none", glow=0.5), (64, 96)))
     assert "backend: planes, which are faster on a CPU" in caplog.messages
     assert any(message.startswith("after loading: device cpu, flow none") for message in caplog.messages)
 
@@ -168,18 +165,16 @@ def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) ->
     [
         ({}, FAST, False),
         ({"twos": True}, FAST, False),
-        ({"key_frames": 3}, FAST, True),
+        ({"interpolate": 3}, FAST, True),
         ({"flow": "none"}, FAST, True),
         ({"style": "none"}, IDENTITY, True),
     ],
 )
 def test_effects_share_the_flow_of_deflickering_if_it_links_the_frames_they_draw(options, model, expected):
     assert (
-        make_plan(
-            RunSettings.of(StylizeSettings(sky="day", **{"style": "aozora"} | options)), HD, model, CPU
-        ).step_motion
+        make_plan(StylizeSettings(sky="day", **{"style": "aozora"} | options), HD, model, CPU).step_motion
         == expected
     )
     assert not make_plan(
-        RunSettings.of(StylizeSettings(glow=0.5, **{"style": "aozora"} | options)), HD, model, CPU
+        StylizeSettings(glow=0.5, **{"style": "aozora"} | options), HD, model, CPU
     ).step_motion

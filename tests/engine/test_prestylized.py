@@ -30,7 +30,7 @@ from scenivid.engine.prestylized.matching import (
     match_frames,
 )
 from scenivid.engine.prestylized.reader import PrestylizedReader
-from scenivid.engine.run_settings import PrestylizedSource, RunSettings
+from scenivid.engine.style_source import PrestylizedSource
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths
@@ -182,9 +182,9 @@ def test_a_small_video_is_upscaled_to_the_source(video: Path) -> None:
     results = []
     for paint_at in ("auto", "full"):
         output = video.with_name(f"{paint_at}.mkv")
-        report = scenivid.deflicker_video(video, stylized, output, replace(ALONE, paint=paint_at))
+        report = scenivid.deflicker_video(video, stylized, output, replace(ALONE, inference_size=paint_at))
         results.append(read(output)[0].float())
-        assert report.settings["paint"] == ("48x32" if paint_at == "auto" else "96x64")
+        assert report.settings["inference_size"] == ("48x32" if paint_at == "auto" else "96x64")
     assert results[0].shape == results[1].shape == (FRAMES, 3, 64, 96)
     steepness = [float((result[..., 1:] - result[..., :-1]).abs().mean()) for result in results]
     assert steepness[0] > 1.02 * steepness[1]
@@ -292,12 +292,10 @@ def test_the_tensor_backend_gives_the_same_result(video: Path) -> None:
     settings = replace(ALONE, style="aozora", painted_film=stylized, batch=4)
     with (
         open_video(video) as reader,
-        closing(PrestylizedReader(PrestylizedSource(stylized), reader, RunSettings.of(settings))) as painting,
+        closing(PrestylizedReader(PrestylizedSource(stylized), reader, settings)) as painting,
     ):
         size, notes = (64, 96), []
-        chain = build(
-            Request(RunSettings.of(settings), size, "cpu", notes=notes, tensors=True, prestylized=painting)
-        )
+        chain = build(Request(settings, size, "cpu", notes=notes, tensors=True, prestylized=painting))
         with chain.running(chain.parts(reader.clips(4)), Stopwatch()) as results:
             made = torch.cat([part.result.pixels for part in results])
     assert (made.int() - read(stylized)[0].int()).abs().max() <= 1

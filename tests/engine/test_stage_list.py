@@ -11,7 +11,6 @@ import pytest
 
 from scenivid.bench.measure import BenchReport, StageTiming
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch, check_order
@@ -23,11 +22,11 @@ RATE_HZ = 24
 
 def _build(**options):
     reader = SimpleNamespace(info=SimpleNamespace(rate_hz=RATE_HZ, path=Path("-")), seconds=None)
-    settings = RunSettings.of(StylizeSettings(paint="full", **options))
+    settings = StylizeSettings(inference_size="full", **options)
     return build(Request(settings, SIZE, reader=reader, segment_lengths=SegmentLengths(7)))
 
 
-@pytest.mark.parametrize("options", [{}, {"key_frames": 2}])
+@pytest.mark.parametrize("options", [{}, {"interpolate": 2}])
 def test_no_two_stages_can_be_swapped(options):
     stages = _build(guard="on", glow=0.5, **options).stages
     for index in range(len(stages) - 1):
@@ -37,7 +36,7 @@ def test_no_two_stages_can_be_swapped(options):
             check_order([*stages[:index], stages[index + 1], stages[index], *stages[index + 2 :]])
 
 
-@pytest.mark.parametrize("options", [{}, {"key_frames": 3}, {"twos": True}])
+@pytest.mark.parametrize("options", [{}, {"interpolate": 3}, {"twos": True}])
 def test_each_schedule_gives_the_same_frames_on_many_cores(options, monkeypatch):
     scene = cv2.resize(np.random.default_rng(0).integers(0, 256, (8, 14, 3), np.uint8), (112, SIZE[0]))
     views = [scene[:, number // 2 :][:, : SIZE[1]].transpose(2, 0, 1) for number in range(11)]

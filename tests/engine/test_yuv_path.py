@@ -15,7 +15,6 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging import colour
 from scenivid.imaging.ink import compose
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -135,17 +134,13 @@ def test_stylizing_yuv_equals_stylizing_rgb(
 ) -> None:
     path = _video(tmp_path / "in.mp4", "bt709", False)
     settings = StylizeSettings(
-        "aozora", consistency=consistency, paint=paint, strength=strength, device="cpu"
+        "aozora", consistency=consistency, inference_size=paint, strength=strength, device="cpu"
     )
     with open_video(path) as reader:
         plain, stored = list(reader.clips(1)), list(reader.stored_clips(1))
     images = []
     for clips, held in ((plain, None), (stored, layout)):
-        chain = build(
-            Request(
-                RunSettings.of(settings), (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held
-            )
-        )
+        chain = build(Request(settings, (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held))
         with chain.running(chain.parts(clips), Stopwatch()) as parts:
             done = [part.result for part in parts]
         if held is None:
@@ -199,7 +194,7 @@ def test_a_failed_frame_keeps_its_yuv_bytes(tmp_path: Path) -> None:
         stored = list(reader.stored_clips(1))
     chain = build(
         Request(
-            RunSettings.of(settings),
+            settings,
             (96, 160),
             torch.device("cpu"),
             stylizer=Failing(),

@@ -85,6 +85,6 @@ class Animation:
         self.settings = keyframe_settings(
             self.source, folder / "keys", StylizeSettings(**options), propagation=propagation
         )
-        self.keyframes = read_keyframes(self.settings.keyframe_cache)
-        renderer = KeyframeRenderer(self.settings.keyframe_cache)
+        self.keyframes = read_keyframes(self.settings.carried)
+        renderer = KeyframeRenderer(self.settings.carried)
         self.frames = [renderer.render(frame, Fraction(n, RATE_HZ)) for n, frame in enumerate(frames)]

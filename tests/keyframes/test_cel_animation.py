@@ -200,10 +200,7 @@ def test_a_large_keyframe_keeps_the_resolution_that_the_quality_allows(animate, 
     keyframe = cv2.resize(paint(WALK[0]), None, fx=6, fy=6)
     keyframe[:100, ::2] //= 2
     result = animate(frames, {0: keyframe}, quality=quality)
-    assert (
-        scenivid.keyframe_rendering.renderer.KeyframeRenderer(result.settings.keyframe_cache).short_side
-        == side
-    )
+    assert scenivid.keyframe_rendering.renderer.KeyframeRenderer(result.settings.carried).short_side == side
     stripes = np.abs(np.diff(result.frames[1][:90].astype(int), axis=1)).mean()
     assert (stripes > 0.9 * np.abs(np.diff(keyframe[:90].astype(int), axis=1)).mean()) == (quality == "best")
 
@@ -240,7 +237,7 @@ def test_planning_again_gives_the_same_file(animate):
     for _ in range(2):
         result = animate([draw_source(one) for one in WALK[:8]], {0: paint(WALK[0]), 7: paint(WALK[7])})
         planned.append(result.frames)
-        for file in result.settings.keyframe_cache.parent.glob("*.npz"):
+        for file in result.settings.carried.parent.glob("*.npz"):
             file.unlink()
     assert np.array_equal(*planned)
 

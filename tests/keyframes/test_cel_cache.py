@@ -26,7 +26,7 @@ def test_an_added_keyframe_reuses_the_flow_and_the_other_cuts_and_gives_the_same
     monkeypatch.setattr(keys, "cut_figures", cut := Mock(wraps=keys.cut_figures))
     added = animate(frames, {4: paint(WALK[4])})
     assert (flow.call_count, cut.call_count) == (0, 1)
-    shutil.rmtree(added.settings.keyframe_cache.parent)
+    shutil.rmtree(added.settings.carried.parent)
     assert np.array_equal(animate(frames, {}).frames, added.frames)
 
 

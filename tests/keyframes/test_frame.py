@@ -57,8 +57,8 @@ def test_the_frame_at_a_time_is_exported_with_its_metadata(clip: Path, tmp_path:
 
 def test_a_frame_is_exported_at_the_inference_size(tmp_path: Path) -> None:
     video = scenes(tmp_path / "film")
-    assert read_frame(video, Fraction(0), StylizeSettings(paint=64)).image.shape == (64, 102, 3)
-    assert read_frame(video, Fraction(0), StylizeSettings(paint="full")).image.shape == (120, 192, 3)
+    assert read_frame(video, Fraction(0), StylizeSettings(inference_size=64)).image.shape == (64, 102, 3)
+    assert read_frame(video, Fraction(0), StylizeSettings(inference_size="full")).image.shape == (120, 192, 3)
 
 
 def test_the_time_in_a_name_survives_added_text() -> None:

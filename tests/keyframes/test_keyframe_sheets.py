@@ -64,7 +64,7 @@ def move_panels(sheet, *changes):
 
 
 def list_placed(settings):
-    return [(one.panel, one.frame) for one in read_keyframes(settings.keyframe_cache).placed]
+    return [(one.panel, one.frame) for one in read_keyframes(settings.carried).placed]
 
 
 @pytest.mark.parametrize("aspect", [9 / 16, 1, 4 / 3, 16 / 9, 2.4])
@@ -241,7 +241,7 @@ def test_a_crop_is_reported_and_transparent_padding_is_no_layer(video, tmp_path,
     cv2.imwrite(str(tmp_path / "keys" / "padded.png"), np.pad(opaque, ((42, 42), (0, 0), (0, 0))))
     settings = keyframe_settings(video, tmp_path / "keys", SHORT)
     assert list_placed(settings) == [(None, 0), (None, 4)]
-    assert not read_keyframes(settings.keyframe_cache).transparent
+    assert not read_keyframes(settings.carried).transparent
     assert "cropped.png is cropped to 8" in caplog.text
 
 

@@ -93,7 +93,7 @@ class Shoot:
         self.settings = prepare.keyframe_settings(
             self.source, self.folder / "keys", StylizeSettings(), propagation=self.propagation
         )
-        renderer = KeyframeRenderer(self.settings.keyframe_cache)
+        renderer = KeyframeRenderer(self.settings.carried)
         return [
             renderer.render(draw_source(one), Fraction(n) / self.rate_hz) for n, one in enumerate(self.actors)
         ]
@@ -203,7 +203,7 @@ def test_a_far_turn_is_left_to_the_flow_and_suggested_as_a_keyframe(shoot, caplo
     actors = [replace(REST, yaw=min(0.07 * n, 1)) for n in range(20)]
     frames = shoot(actors, {0: painted()})
     assert where(frames[4], BLUE).mean(0) == pytest.approx(at(actors[4], 280), abs=2)
-    assert actors[read_keyframes(shoot.settings.keyframe_cache).least_certain.frame].yaw > 0.6
+    assert actors[read_keyframes(shoot.settings.carried).least_certain.frame].yaw > 0.6
     assert "turns too far" in caplog.text
     shoot.models = None
     assert np.array_equal(frames[-1], shoot.render()[-1])

@@ -70,7 +70,7 @@ def test_a_video_is_tracked_once_and_rendered_identically_again(
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     image = save(repainted(frame(video, 2)), tmp_path / "mine" / "a.png")
-    arguments = ["--painted", str(image.parent), "--minutes", "0.08", "--device", "cpu", "--quiet"]
+    arguments = ["--painted", str(image.parent), "--device", "cpu", "--quiet"]
     for name in ("one", "two"):
         if name == "two":  # the cache makes a scan unnecessary
             monkeypatch.setattr(prepare, "scan_video", None)

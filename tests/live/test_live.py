@@ -173,7 +173,7 @@ def test_a_small_frame_is_stylized_at_full_size(clip: Path, monkeypatch: pytest.
 
 
 def test_a_video_is_shown_with_frame_interpolation(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    settings = StylizeSettings(device="cpu", key_frames="auto")
+    settings = StylizeSettings(device="cpu", interpolate="auto")
     use_stylizer(monkeypatch, Slow())
     status = run_live(str(clip), LiveControls(settings), LiveSettings(side=64), Screen().show)
     assert status.size == "96x64" and 0 < status.shown <= FRAMES

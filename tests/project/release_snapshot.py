@@ -2,8 +2,8 @@
 
     python tests/project/release_snapshot.py
 
-tests/formats/VERSION.txt lists the options, public names, parameters and routes. VERSION.tar.xz holds a
-stopped run, a web UI job and a keyframe cache, in which HERE stands for the folder that holds them.
+tests/formats/VERSION.txt lists the options, public names, parameters and routes of the last release only.
+VERSION.tar.xz holds a stopped run, a web UI job and a keyframe cache, in which HERE stands for their folder.
 """
 
 import inspect
@@ -113,7 +113,7 @@ def _write_files(client):
         if job["error"]:
             sys.exit(job["error"])
         time.sleep(0.2)
-    return painted.keyframe_cache.parent
+    return painted.carried.parent
 
 
 def main():
@@ -122,6 +122,8 @@ def main():
         folder = Path.cwd()
         os.environ |= {"SCENIVID_HOME": str(folder / "home"), "HF_HUB_OFFLINE": "1"}
         with web_ui(folder / "ui") as client:
+            for earlier in FORMATS.glob("*.txt"):
+                earlier.unlink()
             (FORMATS / f"{release}.txt").write_text("\n".join([*sorted(list_interface(client)), ""]), "utf-8")
             keyframe_cache = _write_files(client)
         _replace_in_records(folder, str(folder), "HERE")

@@ -106,7 +106,7 @@ MISTAKES = {
 }
 """Commands that fail, and the remedy in their message."""
 OPTIONS = (
-    "stylize in.mp4 x.gif --guard on --key-frames 2 --device cpu",
+    "stylize in.mp4 x.gif --guard on --interpolate 2 --device cpu",
     "stylize frames/ x.mp4 --style none --like photo.jpg",
     "stylize photo.jpg x.png --style cel-1",
     "stylize in.mp4 x.mp4 --style mine",  # imported by an example of the help

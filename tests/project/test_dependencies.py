@@ -109,7 +109,8 @@ def test_stylizing_with_dis_loads_nothing_that_it_doesnt_use(tmp_path: Path) -> 
         "import sys\nfrom scenivid.cli import _run\n"
         f"assert _run(['stylize', 'scenivid/training/learn/example.mp4', {str(tmp_path / 'out.mp4')!r},"
         " '--duration', '0.08', '--style', 'aozora',"
-        " '--paint', '128', '--decoder', 'pyav', '--flow', 'dis', '--device', 'cpu', '--engine', 'torch'],"
+        " '--inference-size', '128', '--decoder', 'pyav', '--flow', 'dis',"
+        " '--device', 'cpu', '--engine', 'torch'],"
         " debug=True) == 0\n"
         "print(*sys.modules)"
     )

@@ -44,7 +44,6 @@ from warnings import warn
 def test_dependency(): warn("use another name", DeprecationWarning)
 def test_future(): warn("the default will change", FutureWarning)
 def test_other_category(): warn("Note:\\nthis is deprecated")
-def test_ours(): warn("scenivid.flow is deprecated", DeprecationWarning)
 def test_overflow(): warn("overflow", RuntimeWarning)
 """
 
@@ -73,7 +72,7 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
 @pytest.mark.parametrize(
     ("arguments", "total", "has_workers"),
     [
-        ("", "2 failed, 3 passed", True),
+        ("", "1 failed, 3 passed", True),
         ("--tier=slow", "1 passed", True),
         ("--tier=quick --tier=torch tests/b/test_b.py::test_tensor", "1 passed", True),
         ("--quick tests/a/test_a.py tests/b/test_b.py", "2 failed, 1 passed", False),
@@ -107,12 +106,12 @@ def test_an_unexpected_skip_an_error_or_a_crash_fails_the_run(tmp_path, text, st
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("option", "total"), [("-v", "2 failed, 3 passed"), ("-Werror", "5 failed")])
+@pytest.mark.parametrize(("option", "total"), [("-v", "1 failed, 3 passed"), ("-Werror", "4 failed")])
 def test_a_deprecation_in_a_dependency_fails_only_with_the_option_of_ci(tmp_path, option, total):
     settings = tomllib.loads((TESTS.parent / "pyproject.toml").read_text("utf-8"))["tool"]["pytest"]
     filters = "\n".join(settings["ini_options"]["filterwarnings"])
     _, output = _run_suite(tmp_path, {"test_a.py": WARNINGS}, "-n0", f"-ofilterwarnings={filters}", option)
-    assert total in output and "FAILED tests/test_a.py::test_ours" in output, output
+    assert total in output and "FAILED tests/test_a.py::test_overflow" in output, output
 
 
 @pytest.mark.slow

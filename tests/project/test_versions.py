@@ -17,8 +17,8 @@ from scenivid.errors import is_user_error
 ROOT = Path(__file__).resolve().parents[2]
 DAY = f"""
 stylize {ROOT}/scenivid/training/learn/example.mp4 in.mp4 --style none --duration 0.12
-stylize in.mp4 out.mp4 --paint 128
-stylize in.mp4 frames/ --paint 128
+stylize in.mp4 out.mp4 --inference-size 128
+stylize in.mp4 frames/ --inference-size 128
 stylize frames/000001.png photo.webp --style cel
 compare in.mp4 out.mp4 beside.mp4
 eval flicker --source in.mp4 --styled out.mp4 --report report/

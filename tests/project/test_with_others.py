@@ -59,7 +59,7 @@ def test_the_page_leads_to_two_films(
     scenivid(first)
     exec(code, {})
     assert len(list(Path("painted").iterdir())) == 2
-    scenivid(few, "--minutes", "0.1", "--device", "cpu")
+    scenivid(few, "--device", "cpu")
     scenivid(all_of_them)
     Path("painted").rename("few")
     exec(code.replace("to-paint", "all").replace('glob("*.png"))', 'glob("*.png"))[::3]'), {})

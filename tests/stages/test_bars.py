@@ -17,7 +17,6 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
 from scenivid.stages.pipeline import Stopwatch
@@ -72,7 +71,7 @@ def run_stages(
     stored, tensors = (LAYOUT if way == "stored" else None), way == "tensors"
     chain = build(
         Request(
-            RunSettings.of(asked),
+            asked,
             (HEIGHT, WIDTH),
             "cpu",
             stylizer=style,
@@ -99,7 +98,7 @@ def planes(parts: Sequence[Any]) -> list[list[Pixels]]:
 def test_bars_keep_their_bytes_and_cause_no_halo(way: str, paint: int | str) -> None:
     frames = [frame()] * 3
     source = planes([type("Part", (), {"result": clip}) for clip in clips(frames, way)])
-    for before, after in zip(source, planes(run_stages(frames, way, paint=paint)), strict=True):
+    for before, after in zip(source, planes(run_stages(frames, way, inference_size=paint)), strict=True):
         for one, other in zip(before, after, strict=True):
             bar = BAR if len(one) == HEIGHT else BAR // 2 + 1
             assert np.array_equal(one[:bar], other[:bar]) and np.array_equal(one[-bar:], other[-bar:])

@@ -16,7 +16,6 @@ from small_runs import Stop, read_array
 import scenivid
 from scenivid.engine import session, spool
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.pixels import Clip
 from scenivid.stages.colour_memory.history import Link, Observation, Sample, extend_history
 from scenivid.stages.colour_memory.look_ahead import LookAhead
@@ -49,7 +48,7 @@ def deflicker(source, styled, every=1, options=(), **fields):
         has_own_frame=lambda pts: pts * RATE % every == 0,
         stylized_frame=lambda number, pts, size, cut: (to_bytes(styled[number]) / np.float32(255), cut),
     )
-    settings = RunSettings.of(scenivid.StylizeSettings(style="none", flow="dis", **dict(options)))
+    settings = scenivid.StylizeSettings(style="none", flow="dis", **dict(options))
     fields = {"reader": SimpleNamespace(info=SimpleNamespace(rate_hz=RATE))} | fields
     chain = build(Request(settings, SIZE, prestylized=prestylized, **fields))
     clips = [Clip(frame[None], (Fraction(index, RATE),)) for index, frame in enumerate(to_bytes(source))]
@@ -215,7 +214,7 @@ class Negative(scenivid.Stylizer):
 
 @pytest.mark.parametrize(("stylizer", "expected"), [(None, None), (Negative(), "causal")])
 def test_only_models_from_elsewhere_get_the_memory(stylizer, expected):
-    settings = RunSettings.of(scenivid.StylizeSettings(style="aozora"))
+    settings = scenivid.StylizeSettings(style="aozora")
     assert build(Request(settings, SIZE, stylizer=stylizer)).resolved.get("colour_memory") == expected
 
 

@@ -23,7 +23,6 @@ from torch import Tensor
 
 from scenivid import ModelCard, Stylizer, StylizeSettings, load_style, open_video
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.transfers import download, upload
 from scenivid.perception.people_parser import cuda_parser, people_parser
 from scenivid.pixels import Clip, StoredClip, to_pixels
@@ -50,9 +49,7 @@ def _clips(count: int = 4) -> list[Clip]:
 def _run(
     settings: StylizeSettings, clips: list[Clip], device: torch.device | str, model: Stylizer | None = None
 ) -> np.ndarray:
-    chain = build(
-        Request(RunSettings.of(settings), SIZE, device, stylizer=model or Flickering(), tensors=True)
-    )
+    chain = build(Request(settings, SIZE, device, stylizer=model or Flickering(), tensors=True))
     with chain.running(chain.parts(clips), Stopwatch()) as results:
         return np.concatenate([part.result.array for part in results])
 
@@ -78,7 +75,7 @@ def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> N
         clips = list(reader.clips(3))
         assert reader.decoder.startswith("decord")
     settings = replace(SETTINGS, flow="raft-small", batch=3, ink=0.0, strength=1.0)
-    chain = build(Request(RunSettings.of(settings), SIZE, "cpu", stylizer=Flickering(), tensors=True))
+    chain = build(Request(settings, SIZE, "cpu", stylizer=Flickering(), tensors=True))
     with chain.running(chain.parts(clips), Stopwatch()) as results:
         parts = [part.result for part in results]
     assert chain.resolved["flow"] == "raft-small" and [len(part) for part in parts] == [3, 2]
@@ -120,7 +117,7 @@ def test_raft_in_half_precision_deflickers_as_on_the_cpu(cuda):
 
 
 def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: SimulatedCuda) -> None:
-    settings = replace(SETTINGS, paint=64, ink=0.0)
+    settings = replace(SETTINGS, inference_size=64, ink=0.0)
     difference = _simulate(cuda, settings).astype(int) - _run(settings, _clips(), "cpu")
     assert np.abs(difference).mean() < 3  # of 255; a triangle filter blurs this fine texture more than a box
 
@@ -140,7 +137,7 @@ def test_the_device_returns_yuv_unless_the_host_needs_rgb(cuda: SimulatedCuda, h
     if host_step == "alpha":
         clip = replace(clip, opacity=clip.array[:, :1])
     request = Request(
-        RunSettings.of(replace(SETTINGS, glow=0.5 * (host_step == "glow"))),
+        replace(SETTINGS, glow=0.5 * (host_step == "glow")),
         SIZE,
         cuda.device,
         stylizer=Flickering(),
@@ -212,7 +209,7 @@ def test_the_drawing_never_waits_for_the_host(cuda: SimulatedCuda) -> None:
     with cuda.use():
         chain = build(
             Request(
-                RunSettings.of(replace(SETTINGS, layers="on")),
+                replace(SETTINGS, layers="on"),
                 SIZE,
                 cuda.device,
                 stylizer=model,

@@ -30,7 +30,6 @@ from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import build, loading, session
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import CheckpointError
 from scenivid.motion import raft
@@ -121,7 +120,7 @@ def source(tmp_path: Path) -> Path:
 
 def resolve(device: torch.device | str, settings: StylizeSettings = SETTINGS) -> tuple[str, list[str]]:
     """The flow of a chain, and its notes."""
-    request = build.Request(RunSettings.of(settings), (64, 96), device, stylizer=Halving())
+    request = build.Request(settings, (64, 96), device, stylizer=Halving())
     return build.build(request).resolved["flow"], request.notes
 
 
@@ -248,11 +247,11 @@ def test_the_jobs_of_a_batch_keep_the_flow_of_the_first(source, publisher, weigh
 def test_a_job_that_loses_the_race_follows_the_winner(cuda, tmp_path, monkeypatch) -> None:
     share_choice(tmp_path, "flow", "dis")
     monkeypatch.setattr(loading, "read_choice", lambda *_: None)  # the other job wrote it a moment later
-    assert resolve(cuda.device, replace(SETTINGS, shared_choices=tmp_path))[0] == "dis"
+    assert resolve(cuda.device, replace(SETTINGS, agreed=tmp_path))[0] == "dis"
 
 
 def test_a_job_without_the_raft_of_its_batch_fails(cuda, publisher, tmp_path) -> None:
     share_choice(tmp_path, "flow", "raft-large")
     publisher.content = None
     with pytest.raises(CheckpointError, match=r"the other jobs of this batch use raft-large.*put it at"):
-        resolve(cuda.device, replace(SETTINGS, shared_choices=tmp_path))
+        resolve(cuda.device, replace(SETTINGS, agreed=tmp_path))

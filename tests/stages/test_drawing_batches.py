@@ -9,7 +9,6 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 from scenivid import StylizeSettings
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.pixels import Clip, to_pixels
 
 BATCH = 8
@@ -30,8 +29,8 @@ class Operations(TorchDispatchMode):
 
 def count_operations(layers, batch):
     """The operations of the drawing for the second batch, which has a history."""
-    settings = StylizeSettings(style="ink", layers=layers, batch=batch, paint=64, engine="torch")
-    chain = build(Request(RunSettings.of(settings), SIZE, "cpu", tensors=True))
+    settings = StylizeSettings(style="ink", layers=layers, batch=batch, inference_size=64, engine="torch")
+    chain = build(Request(settings, SIZE, "cpu", tensors=True))
     clip = Clip(to_pixels(pan(2 * batch, *SIZE, 2)), tuple(Fraction(n, 25) for n in range(2 * batch)))
     counts = {}
     for part in chain.parts([clip]):

@@ -18,7 +18,6 @@ from scenivid.engine import build as builder
 from scenivid.engine.memory_budget import limit_compositors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.plan import make_plan
-from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.trees import leaves
 from scenivid.motion import raft
 from scenivid.motion.handover import Handover
@@ -69,9 +68,7 @@ def build_chain(monkeypatch, cuda, style, size):
     monkeypatch.setattr(builder, "make_plan", lambda *facts: plans.append(make_plan(*facts)) or plans[-1])
     settings, model = choose_style(style, cuda.device)
     chain = builder.build(
-        builder.Request(
-            RunSettings.of(settings), size, cuda.device, np.uint16, model, model_cache=ModelCache()
-        )
+        builder.Request(settings, size, cuda.device, np.uint16, model, model_cache=ModelCache())
     )
     return plans[0], chain
 

@@ -20,7 +20,6 @@ from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Journal
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
@@ -33,7 +32,7 @@ from scenivid.styles.interface import TensorAdapter
 
 CUTS = (0, 9, 27)
 """The cuts among the first frames of `make_video`."""
-KEYS = StylizeSettings("aozora", key_frames=3, device="cpu")
+KEYS = StylizeSettings("aozora", interpolate=3, device="cpu")
 NO_GPU = pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
 DEVICES = ["cpu:0", pytest.param("cuda", marks=[pytest.mark.gpu, NO_GPU])]
 """Devices on which only networks run; the first is the CPU under a name that is treated as a GPU's."""
@@ -89,7 +88,7 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, device: str, apart: int | str
 ) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    settings = replace(random_settings(tmp_path), key_frames=apart, device=device)
+    settings = replace(random_settings(tmp_path), interpolate=apart, device=device)
     check_resumed_and_split_runs(make_video(tmp_path / "in.mp4", shots=4), settings)
 
 
@@ -98,7 +97,7 @@ def test_cuts_are_key_frames(tmp_path: Path) -> None:
     settings = replace(random_settings(tmp_path), codec="ffv1")
     every, some = tmp_path / "every.mkv", tmp_path / "some.mkv"
     stylize(video, every, settings)
-    stylize(video, some, replace(settings, key_frames=4))
+    stylize(video, some, replace(settings, interpolate=4))
     one, other = read(every)[0], read(some)[0]
     assert all(torch.equal(one[cut], other[cut]) for cut in CUTS) and not torch.equal(one, other)
 
@@ -106,11 +105,11 @@ def test_cuts_are_key_frames(tmp_path: Path) -> None:
 @pytest.mark.parametrize("wanted", [0, 5, "all"])
 def test_other_intervals_are_refused(wanted: int) -> None:
     with pytest.raises(ConfigError, match="interpolate must be auto or 1 to 4"):
-        StylizeSettings("aozora", key_frames=wanted)
+        StylizeSettings("aozora", interpolate=wanted)
 
 
 @pytest.mark.parametrize("device", DEVICES)
-@pytest.mark.parametrize("wanted", ["key_frames", "twos", "carried"])
+@pytest.mark.parametrize("wanted", ["interpolate", "twos", "carried"])
 def test_inference_on_a_gpu_gives_the_video_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
     video, keys = make_video(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
     shown = np.moveaxis(read(video)[0][3].numpy(), 0, 2)
@@ -118,7 +117,7 @@ def test_inference_on_a_gpu_gives_the_video_of_the_cpu(tmp_path: Path, device: s
     save_interval([shown // 4], [station], keys)
     lossless = {"codec": "ffv1", "pixel_format": "yuv420p"}  # no GPU has an encoder for it
     plain = replace(random_settings(tmp_path), duration=Fraction(2, 5), **lossless)
-    asked = replace(plain, **{wanted: {"key_frames": 3, "twos": True, "carried": keys}[wanted]})
+    asked = replace(plain, **{wanted: {"interpolate": 3, "twos": True, "carried": keys}[wanted]})
     made = []
     for settings in (plain, asked, replace(asked, device=device)):
         report = stylize(video, output := tmp_path / f"{len(made)}.mkv", settings)
@@ -140,22 +139,21 @@ def test_frames_are_moved_to_the_device_of_the_model() -> None:
 def test_a_gpu_stylizes_every_frame_if_that_is_faster_or_the_flow_is_not_dis(tmp_path: Path) -> None:
     def way(style: Negative | None, **other: object) -> tuple[bool, object, list[str]]:
         settings, notes = replace(random_settings(tmp_path), **other), list[str]()
-        chain = build(Request(RunSettings.of(settings), (96, 128), "cpu:0", stylizer=style, notes=notes))
-        return isinstance(chain.backend, PlaneBackend), chain.resolved.get("key_frames"), notes
+        chain = build(Request(settings, (96, 128), "cpu:0", stylizer=style, notes=notes))
+        return isinstance(chain.backend, PlaneBackend), chain.resolved.get("interpolate"), notes
 
     assert way(None) == (False, None, [])
-    assert way(None, key_frames="auto") == (False, 1, [])
-    assert way(None, key_frames=2) == (True, 2, [])
-    assert way(Negative(), key_frames="auto") == (True, 4, [])
-    by_tensors, apart, (note,) = way(None, key_frames=2, flow="raft-small")
+    assert way(None, interpolate="auto") == (False, 1, [])
+    assert way(None, interpolate=2) == (True, 2, [])
+    assert way(Negative(), interpolate="auto") == (True, 4, [])
+    by_tensors, apart, (note,) = way(None, interpolate=2, flow="raft-small")
     assert (by_tensors, apart) == (False, 1) and "--interpolate needs --flow dis" in note
 
 
 def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> None:
     settings = replace(random_settings(tmp_path), twos=True, flow="dis", batch=1)
     before, now = (
-        build(Request(RunSettings.of(settings), (96, 128), "cpu:0", tensors=tensors)).resolved
-        for tensors in (True, None)
+        build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).resolved for tensors in (True, None)
     )
     with pytest.raises(ConfigError, match="planes was None, is now True"):
         Journal(tmp_path, Fingerprint("a", "b", {}), resolved=dict(before)).record_resolved(now)

@@ -21,7 +21,7 @@ def portrait():
 
 
 def draw(frames, style="scene"):
-    settings = scenivid.StylizeSettings(style, device="cpu", paint="full")
+    settings = scenivid.StylizeSettings(style, device="cpu", inference_size="full")
     with scenivid.FrameStylizer(settings, *frames[0].shape[1::-1]) as stylize:
         return np.float32([stylize(np.uint8(frame)).copy() for frame in frames])
 

@@ -12,7 +12,6 @@ from scenivid.effects.scene import Scene
 from scenivid.engine import StylizeSettings
 from scenivid.engine.build import Request, build
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.stream import FrameStylizer
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.joint_bilateral import joint_bilateral
@@ -74,7 +73,7 @@ def iou(matte, left):
 def finished_parts(device="cpu", tensors=False, **options):
     """A person who walks two pixels in each frame, after all stages."""
     settings = replace(StylizeSettings(style="cel", only="people"), **options)
-    chain = build(Request(RunSettings.of(settings), SIZE, device, tensors=tensors))
+    chain = build(Request(settings, SIZE, device, tensors=tensors))
     clips = [frame(20 + 2 * number, number) for number in range(10)]
     with run_stages(
         chain.parts(clips), chain.stages, Stopwatch(), serial=chain.serial, wrap=chain.backend.wrap
@@ -83,7 +82,7 @@ def finished_parts(device="cpu", tensors=False, **options):
 
 
 @pytest.mark.parametrize(
-    "options", [{}, {"key_frames": 3}, {"flow": "none"}, {"consistency": 0}, {"style": "none", "glow": 0.5}]
+    "options", [{}, {"interpolate": 3}, {"flow": "none"}, {"consistency": 0}, {"style": "none", "glow": 0.5}]
 )
 def test_the_matte_follows_a_person_between_observations(parser, options):
     scores = [iou(part.mattes[0], 20 + 2 * part.number) for part in finished_parts(**options)]
@@ -100,7 +99,7 @@ def test_the_parser_may_use_bf16_only_for_a_drawing(monkeypatch, parser, style, 
     monkeypatch.setattr(parts, "people_parser", lambda allow_bf16: asked.append(allow_bf16) or parser)
     build(
         Request(
-            RunSettings.of(StylizeSettings(style=style, glow=0.5, only="people", precision=precision)),
+            StylizeSettings(style=style, glow=0.5, only="people", precision=precision),
             SIZE,
             "cpu",
         )

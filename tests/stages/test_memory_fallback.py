@@ -15,14 +15,13 @@ from simulated_cuda import SimulatedCuda
 
 from scenivid import InputError, StylizeSettings
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.pipeline import Stage, Stopwatch
 from scenivid.stages.shots import SegmentLengths
 
 SIZE = (64, 96)
 FRAMES = 4
-PLAIN = StylizeSettings(style="none", flow="dis", batch=2, guard="on", glow=0.5, paint="full")
+PLAIN = StylizeSettings(style="none", flow="dis", batch=2, guard="on", glow=0.5, inference_size="full")
 DRAWN = replace(PLAIN, layers="on")
 
 
@@ -52,7 +51,7 @@ def run(settings, failing=None, clips=None, wait=lambda: None, size=SIZE, capaci
     model.card = replace(model.card, flats=float(settings.layers == "on"))
     with pytest.MonkeyPatch.context() as monkeypatch:
         cuda = SimulatedCuda(monkeypatch)
-        request = Request(RunSettings.of(settings), size, cuda.device, **{"stylizer": model} | fields)
+        request = Request(settings, size, cuda.device, **{"stylizer": model} | fields)
         clips = clips or [footage()]
         with cuda.use():
             chain = build(request)

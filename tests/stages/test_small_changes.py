@@ -8,7 +8,6 @@ import pytest
 
 import scenivid
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.planes import Planes, half_size
 from scenivid.machine.lazy import torch
 from scenivid.motion.changes import find_changes, find_plane_changes
@@ -30,7 +29,7 @@ WAYS = {
     "best": {"quality": "best", "consistency": 1},
     "no flow": {"flow": "none"},
     "tensors": {"quality": "best"},
-    "interpolated": {"key_frames": 4},
+    "interpolated": {"interpolate": 4},
 }
 
 
@@ -83,9 +82,7 @@ def shot(seed, shares=None, height=SIZE[0]):
 
 def run(frames, tensors=False, **options):
     settings = scenivid.StylizeSettings(serial=True, **{"style": "aozora"} | options)
-    chain = build(
-        Request(RunSettings.of(settings), frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors)
-    )
+    chain = build(Request(settings, frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors))
     clips = [
         Clip(frame.transpose(2, 0, 1)[None].copy(), (Fraction(t, 25),)) for t, frame in enumerate(frames)
     ]
@@ -123,7 +120,7 @@ def test_a_change_that_fades_in_is_followed():
 
 def test_interpolation_shows_a_change_that_no_key_frame_has():
     source, boxes = shot(0, [0, 0, 1, 0, 0, 0, 0, 0, 1], STRIP)
-    assert_follows(source, run(source, key_frames=4), boxes, 0.4)  # the residual has subsampled chroma
+    assert_follows(source, run(source, interpolate=4), boxes, 0.4)  # the residual has subsampled chroma
 
 
 def test_twos_show_a_change_with_the_next_drawing():

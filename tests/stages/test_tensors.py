@@ -14,7 +14,6 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import InputError
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.pipeline import Stopwatch
@@ -59,7 +58,7 @@ def test_the_host_waits_once_a_batch(style: str, flow: str) -> None:
         style=style, flow=flow, precision="fp32", batch=2, device="cpu", engine="torch"
     )
     size = (128, 144)
-    chain = build(Request(RunSettings.of(settings), size, "cpu", tensors=True))
+    chain = build(Request(settings, size, "cpu", tensors=True))
     waits: dict[str, list[str]] = {}
 
     def watched(stage: Callable[[Any], Any], name: str) -> Callable[[Any], Any]:
@@ -96,7 +95,7 @@ class _Lined(Failing):
 
 
 def test_lines_are_deflickered_and_drawn_at_full_size() -> None:
-    settings = StylizeSettings("aozora", flow="none", paint=64)
+    settings = StylizeSettings("aozora", flow="none", inference_size=64)
     y, x, t = torch.meshgrid(torch.arange(128), torch.arange(192), torch.arange(3), indexing="ij")
     bands = (127 + 90 * torch.sin((x + 2 * y + 5 * t) / 15)).to(torch.uint8)
     pts = tuple(Fraction(index, 25) for index in range(3))
@@ -104,7 +103,7 @@ def test_lines_are_deflickered_and_drawn_at_full_size() -> None:
     results = []
     for tensors in (True, False):
         style: Any = _Lined(RuntimeError())
-        chain = build(Request(RunSettings.of(settings), (128, 192), "cpu", stylizer=style, tensors=tensors))
+        chain = build(Request(settings, (128, 192), "cpu", stylizer=style, tensors=tensors))
         source = clips if tensors else [clips[0].part(index, index + 1) for index in range(3)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
             results.append(torch.cat([part.result.pixels for part in parts]).float())

@@ -38,7 +38,9 @@ NETWORKS = {
 def style(tmp_path, request):
     torch.manual_seed(1)
     net, path = NETWORKS[request.param](), tmp_path / f"{request.param}.safetensors"
-    card = ModelCard("drawn", type(net).__name__.lower(), asdict(net.params), paint=64, commercial_use=True)
+    card = ModelCard(
+        "drawn", type(net).__name__.lower(), asdict(net.params), inference_size=64, commercial_use=True
+    )
     save_checkpoint(path, net, card)
     return str(path)
 

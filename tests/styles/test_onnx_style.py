@@ -218,7 +218,7 @@ def test_an_export_holds_the_grade_of_a_style_file_and_names_what_it_leaves_out(
     export_onnx(str(style), target)
     assert "without glow" in caplog.text
     exported = zoo.load_style(str(target), CPU)
-    assert exported.card.paint == 360
+    assert exported.card.inference_size == 360
     styled = exported.translate(torch.rand(1, 3, 32, 64), [True], None, None)[0]
     assert styled.std(1).max() < 0.01 < styled.std()
 

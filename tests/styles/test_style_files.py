@@ -95,24 +95,13 @@ def test_options_in_a_file_equal_those_on_the_command_line():
     assert (rendered(mine) == rendered("cel", ink=0.3, strength=0.6, glow=1.0, like=Path("art.png"))).all()
 
 
-def test_a_subclass_of_the_settings_has_its_own_post_init_and_defaults():
+def test_a_subclass_of_the_settings_has_its_own_defaults():
     @dataclass(frozen=True)
     class Checked(StylizeSettings):
         strength: float = 0.5
-        label: str = ""
 
-        def __post_init__(self):
-            super().__post_init__()
-            object.__setattr__(self, "label", self.style)
-
-    class Unchecked(Checked):
-        def __post_init__(self):
-            pass
-
-    for kind in Checked, Unchecked:
-        night = replace(kind("dusk", ink=0.1), style="night")
-        assert (night.model, night.sky, night.ink, night.strength) == ("aozora", "night", 0.1, 0.5)
-    assert Checked("CEL").label == "cel"
+    night = replace(Checked("dusk", ink=0.1), style="night")
+    assert (night.model, night.sky, night.ink, night.strength) == ("aozora", "night", 0.1, 0.5)
     with pytest.raises(ConfigError, match="strength"):
         Checked(strength=2)
 

@@ -51,7 +51,7 @@ def test_sliders_have_the_ranges_of_the_options() -> None:
 
 def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
     choices = Choices(
-        "cel", 0.6, 0.25, consistency=0.4, paint=720, start=1.5, duration=0.2, format="mov-prores"
+        "cel", 0.6, 0.25, consistency=0.4, inference_size=720, start=1.5, duration=0.2, format="mov-prores"
     )
     words = shlex.split(choices.command("a b.mp4", "-out.mov", False))
     assert words[:4] == ["scenivid", "stylize", "a b.mp4", "./-out.mov"]
@@ -60,7 +60,7 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
     options = {name: value for name, value in context.params.items() if name not in own}
     understood = settings_from(options)
     expected = choices.settings()
-    for name in ("style", "strength", "ink", "consistency", "paint"):
+    for name in ("style", "strength", "ink", "consistency", "inference_size"):
         assert getattr(understood, name) == getattr(expected, name)
     assert (understood.start, understood.duration, understood.codec) == (
         Fraction(3, 2),
@@ -92,7 +92,8 @@ def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPa
     "values",
     [
         {"strength": 1.1}, {"strength": "1"}, {"strength": True}, {"strength": float("nan")}, {"ink": -0.1},
-        {"consistency": None, "ink": float("inf")}, {"paint": 8}, {"paint": "small"}, {"paint": True},
+        {"consistency": None, "ink": float("inf")}, {"inference_size": 8},
+        {"inference_size": "small"}, {"inference_size": True},
         {"start": -1}, {"duration": 0}, {"duration": 1e9}, {"format": "exe"}, {"style": "azora"},
         {"style": "/etc/passwd"}, {"style": "x.onnx"}, {"styl": "cel"}, {"device": "cpu"},
     ],

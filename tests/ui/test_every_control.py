@@ -50,14 +50,14 @@ CONTROLS = [
     ("file", "#mask-file", "mask", None),
     ("slider", "Deflicker", "consistency", 0.4),
     ("checkbox", "Animate on twos", "twos", True),
-    ("radio", "Coarse", "paint", 360),
+    ("radio", "Coarse", "inference_size", 360),
     ("radio", "Best", "quality", "best"),
     ("combobox", "Format", "format", "mkv-ffv1"),
 ]
 HINTS = {
     "consistency": "motion",
     "twos": "motion",
-    "paint": "larger",
+    "inference_size": "larger",
     "quality": "larger",
     "format": "saved file",
 }

@@ -204,7 +204,9 @@ def test_embeddings_leave_the_servers_memory_with_their_upload(ending, model, vi
     before = count_embeddings()
     source = upload(client, video)
     body = {"source": source, "style": "faces", "character": [f"{POINT}:design=soft"], "at": 0.2}
-    client.post("/api/stills", json=body | {"style": "anime", "sky": "keep", "paint": 64}).raise_for_status()
+    client.post(
+        "/api/stills", json=body | {"style": "anime", "sky": "keep", "inference_size": 64}
+    ).raise_for_status()
     client.post("/api/faces", json=body).raise_for_status()
     client.post("/api/disk/free", json={"keep": [source]})
     assert count_embeddings() > before

@@ -42,10 +42,10 @@ def test_the_time_of_jobs_follows_from_one_that_is_done(service: UiService, clip
     assert estimate(service.queue, [small, large], Choices()) == {"frames": 261, "seconds": None}
     found = estimate(service.queue, [large], Choices("scene", quality="best"), lambda *_: (0.5, (640, 960)))
     assert found == {"frames": 250, "seconds": pytest.approx(250 * 0.5, abs=3)}  # from a frame painted now
-    full = Choices("scene", paint="full", quality="best")
+    full = Choices("scene", inference_size="full", quality="best")
     job = service.queue.submit("me", small, full)
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
-    report = {"frames": 10, "seconds": 1.0, "settings": {"paint": "96x64"}}
+    report = {"frames": 10, "seconds": 1.0, "settings": {"inference_size": "96x64"}}
     (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     found = estimate(service.queue, [large], replace(full, start=2.0))
     assert found["frames"] == 200
@@ -56,7 +56,7 @@ def test_an_image_job_sets_no_speed_and_effects_add_to_the_estimate(service, cli
     source = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 1000, 40.0, False)
     job = service.queue.submit("me", source, Choices())
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
-    report = {"frames": 1, "seconds": 3.0, "settings": {"paint": "96x64"}}
+    report = {"frames": 1, "seconds": 3.0, "settings": {"inference_size": "96x64"}}
     (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     plain, with_sky = (
         estimate(service.queue, [source], choices, lambda *_: (0.1, (64, 96)))["seconds"]
@@ -69,7 +69,7 @@ def test_the_estimate_follows_quality_and_size(service, clip):
     source = SourceFile(str(clip), clip, clip.name, 1920, 1080, 25.0, 1000, 40.0, False)
     job = service.queue.submit("me", replace(source, width=96, height=64), Choices(quality="best"))
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
-    report = {"frames": 1000, "seconds": 1.0, "settings": {"paint": "96x64"}}
+    report = {"frames": 1000, "seconds": 1.0, "settings": {"inference_size": "96x64"}}
     (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     best, standard, smaller, draft = (
         estimate(service.queue, [source], Choices(**values))["seconds"]

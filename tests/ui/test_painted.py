@@ -70,7 +70,7 @@ def test_keyframes_are_propagated_and_jobs_get_them_in_a_folder(
     client: TestClient, service: UiService, video: str, children: FakeChildren
 ) -> None:
     painted = [_bring(client, "in-0.100s.png"), _bring(client, "in-0.100s.png")]
-    expected = {"source": video, "painted": painted, "minutes": 1}
+    expected = {"source": video, "painted": painted}
     begun = client.post("/api/painted", json=expected)
     assert begun.status_code == 202 and begun.json()["notes"] == []
     children.wait_for(1)
@@ -112,12 +112,12 @@ def test_a_keyframe_reaches_other_frames_and_a_mismatch_is_one_clear_line(
     video = panned(tmp_path / "film", 1, 2)
     frame = cv2.imread(str(video / "002.png"))[..., ::-1]
     mine = save(repainted(np.ascontiguousarray(frame)), tmp_path / "mine" / "a.png")
-    choices = Choices(painted=("upload:a",), minutes=0.08)
+    choices = Choices(painted=("upload:a",))
     folder = tmp_path / "work"
     folder.mkdir()
     values = {
         "folder": str(folder), "source": str(video), "pictures": [str(mine)], "at": 0.0, "length": 0.6,
-        "device": "cpu", "choices": {"painted": ["upload:a"], "minutes": 0.08, "paint": "auto"},
+        "device": "cpu", "choices": {"painted": ["upload:a"], "inference_size": "auto"},
     }  # fmt: skip
     with pytest.raises(ConfigError, match="not been propagated yet"):
         engine_settings(video, choices, "cpu")

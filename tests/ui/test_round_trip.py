@@ -92,14 +92,14 @@ def test_propagation_stays_within_the_trim_and_previews_use_the_last_one(
     def track(source, painted, settings, shown, propagation):
         calls.append((settings.start, settings.duration, [image.time for image in painted], propagation))
         (index := tmp_path / f"{settings.duration}.npz").touch()
-        return replace(settings, style=str(index), keyframe_cache=index)
+        return replace(settings, style=str(index), carried=index)
 
     monkeypatch.setattr(prepare, "keyframe_settings", track)
     image = upload(client, scene(1))
     options = {"painted": [f"{image}@3", f"{image}@10"], "propagation": "cels"}
     for duration in 12, 9, 12:
         run(client, "painted", source=video, at=60, start=2, duration=duration, **options)
-        assert engine_settings(Path(video), Choices(**options), "cpu").keyframe_cache.stem == str(duration)
+        assert engine_settings(Path(video), Choices(**options), "cpu").carried.stem == str(duration)
     assert calls == [(9, 5, [10], "cels"), (2, 12, [3, 10], "cels"), (2, 9, [3, 10], "cels")]
 
 

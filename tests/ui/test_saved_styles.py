@@ -19,15 +19,15 @@ def storage(tmp_path: Path) -> Storage:
 
 
 def test_a_style_is_saved_as_command_line_options(storage: Storage) -> None:
-    choices = Choices("cel", 0.6, 0.25, consistency=0.4, paint=720, start=3.0)
+    choices = Choices("cel", 0.6, 0.25, consistency=0.4, inference_size=720, start=3.0)
     kept = saved_styles.save(storage, "me", "Küste\n am Abend", choices, b"jpeg")
     (found,) = saved_styles.load_all(storage, "me")
     assert found == saved_styles.SavedStyle(
-        kept.id, "Küste am Abend", Choices("cel", 0.6, 0.25, consistency=0.4, paint=720)
+        kept.id, "Küste am Abend", Choices("cel", 0.6, 0.25, consistency=0.4, inference_size=720)
     )
     file = saved_styles.file_of(storage, "me", kept.id, ".toml")
     assert tomllib.loads(file.read_text(encoding="utf-8")) == {
-        "style": "cel", "strength": 0.6, "ink": 0.25, "consistency": 0.4, "paint": 720
+        "style": "cel", "strength": 0.6, "ink": 0.25, "consistency": 0.4, "inference_size": 720
     }  # fmt: skip
     assert saved_styles.file_of(storage, "me", kept.id, ".jpg").read_bytes() == b"jpeg"
     assert found.as_json()["command"] == (

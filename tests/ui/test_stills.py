@@ -95,7 +95,7 @@ def test_a_large_inference_size_is_rendered_before_downscaling(tmp_path: Path) -
     source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "large.mp4")
     stills = StillRenderer("cpu")
     for paint in ("auto", 1080):
-        still = stills.still("me", source, 0.0, Choices(style="none", paint=paint))
+        still = stills.still("me", source, 0.0, Choices(style="none", inference_size=paint))
         assert Image.open(io.BytesIO(still.after)).size == (1280, 720)
     sizes = {clip.pixels.shape[-1] for clip in stills._frames.values()}
     assert sizes == {1280, 1920}

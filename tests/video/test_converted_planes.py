@@ -150,7 +150,7 @@ def test_rgb_becomes_the_planes_that_the_writer_makes(bits):
 @pytest.mark.parametrize("began_on_planes", [True, False])
 def test_a_stopped_hdr_run_continues_in_the_format_that_it_began_in(tmp_path, monkeypatch, began_on_planes):
     source = make_clips.hlg(tmp_path / "in.mp4").path
-    settings = StylizeSettings("aozora", device="cpu", paint="full", resume=True)
+    settings = StylizeSettings("aozora", device="cpu", inference_size="full", resume=True)
     monkeypatch.setattr(session, "segment_lengths", lambda _: SegmentLengths(4))
     progress = []
 

@@ -16,7 +16,6 @@ import scenivid
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings, output_size, session, stylize
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.video.open import open_video
@@ -50,19 +49,15 @@ def _read(path):
     ],
 )
 def test_sizes_keep_the_aspect_ratio_and_are_even(size, source, expected):
-    assert output_shape(RunSettings.of(StylizeSettings(size=size)), FrameShape(*source)) == FrameShape(
-        *expected
-    )
+    assert output_shape(StylizeSettings(size=size), FrameShape(*source)) == FrameShape(*expected)
 
 
 def test_a_draft_reduces_only_large_video_without_a_size():
     draft, large = StylizeSettings(quality="draft"), FrameShape(1080, 1920)
-    assert output_shape(RunSettings.of(draft), large) == FrameShape(540, 960)
-    assert output_shape(RunSettings.of(draft), FrameShape(640, 360)) == FrameShape(640, 360)
+    assert output_shape(draft, large) == FrameShape(540, 960)
+    assert output_shape(draft, FrameShape(640, 360)) == FrameShape(640, 360)
     assert (
-        output_shape(RunSettings.of(draft), large, image=True)
-        == output_shape(RunSettings.of(replace(draft, size="source")), large)
-        == large
+        output_shape(draft, large, image=True) == output_shape(replace(draft, size="source"), large) == large
     )
 
 
@@ -104,9 +99,7 @@ def test_a_resized_video_shows_the_same_image_at_the_same_times(tmp_path, make, 
     )
     assert (
         new_times == times
-        and after.shape
-        == output_shape(RunSettings.of(StylizeSettings(size=size)), before.shape)
-        != before.shape
+        and after.shape == output_shape(StylizeSettings(size=size), before.shape) != before.shape
     )
     expected = np.stack(
         [cv2.resize(plane, after.shape[:2], interpolation=cv2.INTER_AREA) for plane in whole[-1]]

@@ -15,7 +15,6 @@ from PIL import Image
 from scenivid import StylizeSettings
 from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.request import Request
-from scenivid.engine.run_settings import RunSettings
 from scenivid.video.open import open_video
 from scenivid.video.reading import pyav_reader
 from scenivid.video.reading.settings import ReadSettings
@@ -114,7 +113,7 @@ def test_a_folder_is_not_listed_again(tmp_path, monkeypatch):
 
 def look_ahead(source, shots, length):
     """The grey levels of the frames after the first one of each shot."""
-    later = read_later_frames(Request(RunSettings.of(StylizeSettings("none")), SIZE, reader=source))
+    later = read_later_frames(Request(StylizeSettings("none"), SIZE, reader=source))
     times = [source.info.start + shot / source.info.rate_hz for shot in shots]
     return [[255 * frame.read().mean() for _, frame in islice(later(time), length)] for time in times]
 

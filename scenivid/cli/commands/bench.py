@@ -33,7 +33,7 @@ _HEADINGS = {
 @setting_option("device")
 @setting_option("precision")
 @setting_option("engine")
-@setting_option("paint")
+@setting_option("inference_size")
 @shared_options("face-recognition")
 @click.option("--quick", is_flag=True, help="Measure only a few frames at 640x360.")
 @click.option(
@@ -74,11 +74,11 @@ def command(
     )
     sizes = list(dict.fromkeys(timing.size for timing in result.timings))
     rows = []
-    for stage in dict.fromkeys(timing.name for timing in result.timings):
+    for stage in dict.fromkeys(timing.stage for timing in result.timings):
         cells = {
             t.size: f"{t.ms_per_frame:.1f} ({result.plane_copies(t):.0f})"
             for t in result.timings
-            if t.name == stage
+            if t.stage == stage
         }
         rows.append((stage, *(cells.get(size, "") for size in sizes)))
     terminal.table(("stage, CPU ms per frame (in copies of one float plane)", *sizes), rows)

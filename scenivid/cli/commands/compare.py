@@ -9,7 +9,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.applicability import Rules, has_images, not_with, only_with
-from scenivid.cli.command import Command, spellings
+from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
 from scenivid.cli.progress import progress_display
@@ -20,8 +20,8 @@ _RULES: Rules = {
     "stacked": not_with("wipe", "alone"),
     "wipe": not_with("stacked", "alone"),
     "alone": not_with("stacked", "wipe"),
-    "upright": not_with("shape"),
-    "shape": not_with("upright"),
+    "vertical": not_with("shape"),
+    "shape": not_with("vertical"),
     "crop": only_with("shape"),
     "size": lambda arguments: arguments["shape"] not in (None, "source"),
     "fps": has_images("first", "second"),
@@ -76,8 +76,7 @@ _RULES: Rules = {
     help="1080p enlarges a smaller source to a --shape that is 1080 pixels wide, such as 1080x1920.",
 )
 @click.option(
-    *spellings("upright"),
-    "upright",
+    "--vertical",
     is_flag=True,
     help="Crop to the centre in 4:5. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
@@ -101,7 +100,7 @@ def command(
 
     if len(chosen := [f"--{name}" for name in ("stacked", "wipe", "alone") if options[name]]) > 1:
         raise click.UsageError(f"{chosen[0]} can't be combined with {chosen[1]}")
-    if shape and options["upright"]:
+    if shape and options["vertical"]:
         raise click.UsageError("--vertical can't be combined with --shape; use --shape 4:5")
     if crop and not shape:
         raise click.UsageError("--crop needs a --shape, such as --shape 9:16")

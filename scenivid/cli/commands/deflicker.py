@@ -79,7 +79,9 @@ def command(
     from scenivid.engine import StylizeSettings
     from scenivid.engine.prestylized.deflicker import deflicker_settings
 
-    settings = StylizeSettings(**options, paint="auto" if finish else "full", prestylized_fps=painted_fps)
+    settings = StylizeSettings(
+        **options, inference_size="auto" if finish else "full", painted_fps=painted_fps
+    )
     settings = deflicker_settings(source, stylized, settings, checked=not unchecked)
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
 

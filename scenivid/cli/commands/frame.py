@@ -11,7 +11,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.applicability import not_with
-from scenivid.cli.command import Command, spellings
+from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
     json_option,
@@ -56,8 +56,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
 @click.option("--start", type=Seconds(), help="Choose key poses from this time on.")
 @click.option("--duration", type=Seconds(), help="Choose key poses from a part of this length.")
 @click.option(
-    *spellings("paint"),
-    "paint",
+    "--inference-size",
     type=CountOrWord("auto", "full"),
     default="auto",
     show_default=True,

@@ -50,7 +50,7 @@ def list_(as_json: bool) -> None:
 
     styles = entries()
     if as_json:
-        cards = [{**_as_json(entry.card), "name": entry.name, "place": entry.place} for entry in styles]
+        cards = [{**asdict(entry.card), "name": entry.name, "place": entry.place} for entry in styles]
         click.echo(json.dumps(cards))
         return
     terminal.table(("name", "about"), [(entry.name, _description(entry)) for entry in styles])
@@ -93,9 +93,9 @@ def info(name: str, as_json: bool) -> None:
     caveats = list_caveats(resolve_style_file(canonical_name(name)), card)
     size = _default_inference_size(name, card)
     if as_json:
-        click.echo(json.dumps(_as_json(card) | {"provenance": caveats, "inference_size": size}))
+        click.echo(json.dumps(asdict(card) | {"provenance": caveats, "inference_size": size}))
         return
-    values = vars(card) | {"provenance": caveats, "paint": size}
+    values = vars(card) | {"provenance": caveats, "inference_size": size}
     if card.commercial_use and caveats:
         values["commercial_use"] = "yes, by the licences of the models; see the provenance of their data"
     rows = [(_LABELS.get(key, key), _format_field(values[key])) for key in _CARD_FIELDS]
@@ -105,7 +105,6 @@ def info(name: str, as_json: bool) -> None:
 def _default_inference_size(name: str, card: ModelCard) -> int | str | None:
     """The `--inference-size` of a run without options. A style file can change that of its model."""
     from scenivid.engine.inference_sizes import inference_side
-    from scenivid.engine.run_settings import RunSettings
     from scenivid.engine.settings import StylizeSettings
     from scenivid.errors import ConfigError
 
@@ -115,26 +114,15 @@ def _default_inference_size(name: str, card: ModelCard) -> int | str | None:
         return card.inference_size
     if settings.inference_size != "auto":
         return settings.inference_size
-    return inference_side(RunSettings.of(settings), card.inference_size, card)
+    return inference_side(settings, card.inference_size, card)
 
 
 _CARD_FIELDS = (
-    "name", "description", "licence", "commercial_use", "provenance", "limits", "notes", "ink", "paint",
-    "data", "recipe", "figures", "architecture",
+    "name", "description", "licence", "commercial_use", "provenance", "limits", "notes", "ink",
+    "inference_size", "data", "recipe", "figures", "architecture",
 )  # fmt: skip
 """The model card's fields in the order of printing; only --json includes the network's `params`."""
-_LABELS = {"commercial_use": "commercial use", "paint": "inference size"}
-
-
-def _as_json(card: ModelCard) -> dict[str, Any]:
-    """Convert a model card to a dict. Keys that only older cards have are null, since scripts read them."""
-    values = asdict(card)
-    if card.architecture == "pyramid":
-        figures = ("held_out", "e_warp_over_source", "noise_response", "ms_per_frame")
-        values["figures"] = dict.fromkeys(figures) | values["figures"]
-        if isinstance(look := values["params"].get("look"), dict):
-            values["params"]["look"] = {"tint_a": None, "tint_b": None} | look
-    return values
+_LABELS = {"commercial_use": "commercial use", "inference_size": "inference size"}
 
 
 def _short_licence(card: ModelCard) -> str:

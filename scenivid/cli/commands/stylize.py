@@ -19,7 +19,7 @@ from scenivid.cli.options import (
     stylize_options,
     without_style_defaults,
 )
-from scenivid.cli.parameters import FiniteRange, NonEmptyPath
+from scenivid.cli.parameters import NonEmptyPath
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 from scenivid.errors import ConfigError
@@ -33,14 +33,13 @@ EXAMPLES = (
 )
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
     resume overwrite"""
-_HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 
 
 @click.command(
     "stylize",
     cls=Command,
     examples=EXAMPLES,
-    headings=_HEADINGS,
+    headings=VIDEO_HEADINGS,
     common=_COMMON,
     rules=(FILE_RULES, STYLE_RULES),
 )
@@ -74,7 +73,6 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
     help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its shot."
     " TIME defaults to --start. Repeat the option for more faces.",
 )
-@click.option("--minutes", type=FiniteRange(0, min_open=True), default=3.0, help="Has no effect.")
 @setting_option("start")
 @setting_option("duration")
 @setting_option("stream")
@@ -86,7 +84,6 @@ def command(
     ray: str | None,
     painted: tuple[Path, ...],
     propagation: str,
-    minutes: float,
     **options: Any,
 ) -> None:
     """Stylize a video, an image or an image sequence.

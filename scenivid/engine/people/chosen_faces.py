@@ -20,7 +20,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.people.face_point import FacePoint, parse_character
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -56,7 +56,7 @@ class ChosenFaces:
 
     @classmethod
     def locate(
-        cls, settings: RunSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
+        cls, settings: StylizeSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
     ) -> ChosenFaces:
         """Find the faces that the settings point at, in the source of `reader`.
 

@@ -16,7 +16,7 @@ from scenivid.anime.paints.painting import SourceFrame
 from scenivid.anime.survey import FaceView, Survey, view_faces
 from scenivid.engine.people.face_paths import tracking_size
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import CheckpointError
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import cv
@@ -55,7 +55,7 @@ class Surveyor:
     """A survey that can be interrupted. It reads its source once, and isn't thread-safe."""
 
     def __init__(
-        self, source: VideoReader, settings: RunSettings, models: PeopleModels, parser: Parser
+        self, source: VideoReader, settings: StylizeSettings, models: PeopleModels, parser: Parser
     ) -> None:
         """`source` is one that `can_survey`, as in `read_frames`."""
         self._source = source

@@ -18,9 +18,9 @@ from numpy.typing import NDArray
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, is_same_video, to_sdr_image
 from scenivid.engine.run import Report, stylize
-from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.style_source import PrestylizedSource
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
 from scenivid.pixels import PlanarImage
@@ -62,7 +62,7 @@ def deflicker_video(
         checked: first check that both videos show the same scene.
         unchecked: skip that check, like `checked=False`.
         finish: upscale stylized frames that are smaller than the source along its edges; False, like
-            `paint='full'`, only resizes them.
+            `inference_size='full'`, only resizes them.
         **options: fields of `StylizeSettings`, such as `consistency=1`; they override `settings`.
 
     Raises:
@@ -92,16 +92,16 @@ def deflicker_settings(
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     if checked and not has_pipe and not is_single:
         _check_same_scene(source, painted, settings)
-    return replace(settings, prestylized=painted if is_pipe(painted) else painted.absolute())
+    return replace(settings, painted_film=painted if is_pipe(painted) else painted.absolute())
 
 
 def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -> None:
     """Compare a few frames, and raise `InputError` if the two videos show different scenes."""
     scores = []
-    frames = PrestylizedSource(stylized, settings.prestylized_fps)
+    frames = PrestylizedSource(stylized, settings.painted_fps)
     with (
         closing(IndexedReader(source, settings.reading)) as video,
-        closing(PrestylizedReader(frames, video.reader, RunSettings.of(settings))) as prestylized,
+        closing(PrestylizedReader(frames, video.reader, settings)) as prestylized,
     ):
         times = frame_times(video.reader)
         assert times is not None, "the source is not a pipe"

@@ -16,7 +16,8 @@ import numpy as np
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, FrameTimes, match_frames
 from scenivid.engine.prestylized.screening import FrameWindow, Screen
-from scenivid.engine.run_settings import PrestylizedSource, RunSettings
+from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.style_source import PrestylizedSource
 from scenivid.errors import ConfigError, InputError
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
@@ -45,7 +46,7 @@ class PrestylizedReader:
         self,
         stylized: PrestylizedSource,
         source: VideoReader,
-        settings: RunSettings,
+        settings: StylizeSettings,
         notes: list[str] | None = None,
     ) -> None:
         """Open the stylized video and match its frames with those of `source`, which is not read.
@@ -92,7 +93,7 @@ class PrestylizedReader:
         """Whether the source frame at `pts` has a stylized frame of its own, rather than a repeated one."""
         return self._match is None or bool(self._match.is_new[self._index(pts)])
 
-    def keep_size(self, settings: RunSettings) -> RunSettings:
+    def keep_size(self, settings: StylizeSettings) -> StylizeSettings:
         """Return settings with the stylized video's size, if that is larger and no size is chosen."""
         stylized, source = self._video.reader.info, self._source.info
         is_larger = stylized.width > source.width and stylized.height > source.height
@@ -148,7 +149,7 @@ class PrestylizedReader:
             return convert(self._frames.clip(position)), True
         return self._screen.interpolate(position, neighbours, convert), cut or neighbours[0] > position
 
-    def _match_frames(self, rate_hz: Fraction | None, settings: RunSettings) -> FrameMatch | None:
+    def _match_frames(self, rate_hz: Fraction | None, settings: StylizeSettings) -> FrameMatch | None:
         """Return None if the source is a pipe."""
         reader = self._video.reader
         source_times, times = frame_times(self._source), frame_times(reader, rate_hz, MAX_STEP)
@@ -204,16 +205,16 @@ def is_same_video(first: Path, second: Path) -> bool:
     return first.resolve() == second.resolve()
 
 
-def has_own_flicker(settings: RunSettings, source: Path) -> bool:
+def has_own_flicker(settings: StylizeSettings, source: Path) -> bool:
     """Whether a run does nothing but deflicker a video that is its own source."""
     is_plain = not settings.effects and settings.like is None
-    stylized = settings.source
+    stylized = settings.style_source
     return is_plain and isinstance(stylized, PrestylizedSource) and is_same_video(source, stylized.path)
 
 
 @contextmanager
 def open_prestylized(
-    settings: RunSettings, source: VideoReader, output: Path | None = None, notes: list[str] | None = None
+    settings: StylizeSettings, source: VideoReader, output: Path | None = None, notes: list[str] | None = None
 ) -> Iterator[PrestylizedReader | None]:
     """Open the video that another program has stylized, or yield None if the settings name none.
 
@@ -221,12 +222,12 @@ def open_prestylized(
         InputError, ConfigError: see `PrestylizedReader`.
         OutputError: writing the run's `output` would overwrite the stylized video.
     """
-    if not isinstance(settings.source, PrestylizedSource):
+    if not isinstance(settings.style_source, PrestylizedSource):
         yield None
         return
     if output is not None and not is_standard_output(output):
-        check_output(output, settings.source.path, overwrite=True)
-    with closing(PrestylizedReader(settings.source, source, settings, notes)) as reader:
+        check_output(output, settings.style_source.path, overwrite=True)
+    with closing(PrestylizedReader(settings.style_source, source, settings, notes)) as reader:
         yield reader
 
 

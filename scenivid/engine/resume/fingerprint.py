@@ -10,7 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.settings import CURRENT_SPELLINGS, StylizeSettings, field_values
+from scenivid.engine.settings import StylizeSettings, field_values
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.video.container import is_pipe
@@ -66,14 +66,14 @@ class Fingerprint:
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
         values = field_values(settings)
-        values["painted_film"] = settings.prestylized and stat_digest(settings.prestylized)
+        values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
         effects, grade = settings.effects, settings.look.grade
         values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
         values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
         values["captions"] = "keep" if settings.captions == "keep" else None
         values["mask"] = effects.mask and stat_digest(effects.mask)
-        inputs = filter(None, (source, settings.prestylized, effects.mask))
+        inputs = filter(None, (source, settings.painted_film, effects.mask))
         if not any(path.is_dir() or is_pattern(path) for path in inputs):
             values["order"] = "auto"  # it has no effect, as for the videos of a batch
         if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
@@ -109,8 +109,8 @@ class Fingerprint:
 
 
 def describe_change(name: str, before: object, after: object) -> str:
-    """Describe a changed setting, given the name under which it is stored."""
-    return f"{CURRENT_SPELLINGS.get(name, name)} was {before}, is now {after}"
+    """Describe a changed setting."""
+    return f"{name} was {before}, is now {after}"
 
 
 def weights_digest(style: str) -> str | None:

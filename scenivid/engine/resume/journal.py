@@ -14,7 +14,6 @@ from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, describe_change
 from scenivid.engine.resume.model_files import describe_model_changes
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import RESTART_ADVICE, ConfigError, OutputError
 from scenivid.machine import atomic
@@ -89,7 +88,7 @@ class Journal:
         automatic = [name for name in _PINNED_SETTINGS if getattr(settings, name) == "auto"]
         # A custom stylizer has the engine and precision 'own', which isn't a valid setting.
         pinned = {name: self.resolved[name] for name in automatic if self.resolved.get(name, "own") != "own"}
-        if "key_frames" in self.resolved and settings.interpolate == 1:  # a draft chose to interpolate
+        if "interpolate" in self.resolved and settings.interpolate == 1:  # a draft chose to interpolate
             pinned["interpolate"] = "auto"
         if self.resolved and settings.tone_map == "auto":
             pinned["tone_map"] = self.resolved.get("tone_map", "standard")
@@ -97,10 +96,10 @@ class Journal:
             pinned["inference_size"] = upgrade.kept_inference_size(self.resolved)
         return replace(settings, **pinned)
 
-    def keep_order(self, settings: RunSettings) -> RunSettings:
+    def keep_order(self, settings: StylizeSettings) -> StylizeSettings:
         """Return settings that read image sequences in the order in which the output was started."""
-        reading = replace(settings.reading, known_orders=upgrade.kept_orders(self.resolved))
-        return replace(settings, reading=reading)
+        look = replace(settings.look, known_orders=upgrade.kept_orders(self.resolved))
+        return replace(settings, look=look)
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:
         """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""

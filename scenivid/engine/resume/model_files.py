@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.resume.fingerprint import file_digest
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
 
 
 def identify_models(
-    settings: RunSettings,
+    settings: StylizeSettings,
     style: Stylizer,
     resolved: Mapping[str, Any],
     has_matte: bool,
@@ -60,7 +60,7 @@ def identify_models(
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 
-def allow_face_models(settings: RunSettings, first_models: Container[str] | None = None) -> set[str]:
+def allow_face_models(settings: StylizeSettings, first_models: Container[str] | None = None) -> set[str]:
     """The names of the optional face models that a run may use. `first_models` is as in `Request`."""
     from scenivid.weights.extras import FACE_EMBEDDING
     from scenivid.weights.wheel import FACES

@@ -22,11 +22,11 @@ from scenivid.engine.default_style import with_default
 from scenivid.engine.inference_sizes import VIDEO_SIDE
 from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
-from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, with_keyframes
+from scenivid.engine.style_source import KeyframeSource
 from scenivid.errors import ScenividError
 from scenivid.options import PLAIN_STYLE, SCENE_STYLE
-from scenivid.stages.pipeline import CURRENT_NAMES
+from scenivid.renamed import rename_keys
 from scenivid.stages.shots import States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
@@ -65,6 +65,8 @@ _FORMER_ORDERS = {
     "as in 1.9": (DEFAULT_READING,),
 }
 """How the releases without `--order` read the names of each image sequence."""
+_STAGE_NAMES = {"flow": "analyse", "translate": "stylize", "steady": "deflicker", "between": "interpolate"}
+"""The names under which earlier releases stored the states of stages, and today's."""
 _UNVERSIONED_RECORDS = 4
 """The last `DRAWING_VERSION` that batch records didn't state."""
 _RELEASED_DIGESTS = {
@@ -95,7 +97,8 @@ def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
         resolved["models"] = None
     if resolved and "order" not in fingerprint["settings"]:
         resolved["order"] = _name_former_order(fingerprint["drawing"])
-    return {**values, "made": fingerprint, "settled": resolved}
+    fingerprint["settings"] = rename_keys(fingerprint["settings"])
+    return {**values, "made": fingerprint, "settled": rename_keys(resolved)}
 
 
 def began_in_rgb(resolved: Mapping[str, Any]) -> bool:
@@ -125,13 +128,13 @@ def kept_orders(resolved: Mapping[str, Any]) -> tuple[str, ...]:
 
 def kept_inference_size(resolved: Mapping[str, Any]) -> int | str:
     """`--inference-size` for a stopped drawing with a painted sky, which had more pixels up to 1.6."""
-    side = min(map(int, re.findall(r"\d+", resolved.get("paint", ""))), default=0)
+    side = min(map(int, re.findall(r"\d+", resolved.get("inference_size", ""))), default=0)
     return side if side > VIDEO_SIDE else "auto"
 
 
 def upgrade_states(states: States) -> States:
     """Convert the saved state of the stages."""
-    renamed = {CURRENT_NAMES.get(name, name): state for name, state in states}
+    renamed = {_STAGE_NAMES.get(name, name): state for name, state in states}
     upgraded = {name: _upgrade_stage(name, state) for name, state in renamed.items()}
     if (selector := upgraded.pop("select", None)) is not None:
         # A run that reused tiles kept the deflickering's weights in their selector.
@@ -143,7 +146,9 @@ def upgrade_states(states: States) -> States:
 
 def read_recorded_fingerprint(values: Mapping[str, Any]) -> Fingerprint:
     """Read a fingerprint from a batch record."""
-    return replace(Fingerprint(**values), drawing=values.get("drawing", _UNVERSIONED_RECORDS))
+    return Fingerprint(
+        **{"drawing": _UNVERSIONED_RECORDS, **values, "settings": rename_keys(values["settings"])}
+    )
 
 
 def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerprint:
@@ -154,8 +159,8 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
     settings.setdefault("quality", "best" if quality == "draft" else quality)
     # Before `--audio`, it was always copied, which is no reason to render a finished output again.
     settings.setdefault("audio", current.settings.get("audio", "auto"))
-    # Before `--strip-location`, the location was kept.
-    settings.setdefault("strip_location", False)
+    # Before `--strip-location`, the location was kept, which suits either value; see `_is_unused`.
+    settings.setdefault("strip_location", current.settings.get("strip_location", True))
     may_follow_clouds = previous.drawing < _DEFAULT_DRIFT_SINCE and settings.get("sky_drift", 1) == 1
     if may_follow_clouds and current.settings.get("sky_drift", 1) is None:
         settings["sky_drift"] = None
@@ -175,7 +180,7 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")
     file, usable = _keyframe_cache(previous)
-    index = settings.keyframe_cache
+    index = settings.carried
     if file and usable and index and file.stem == index.name.partition(".")[0]:
         return with_keyframes(settings, file)  # it was made from the same keyframes
     settings = _adopt_index(previous, settings)
@@ -389,7 +394,7 @@ def _has_lost_its_index(previous: Fingerprint, current: Fingerprint) -> bool:
 
 def _adopt_index(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
     """Return to the index of the same keyframes that was built by another method or other face models."""
-    if not isinstance(source := style_source(settings), KeyframeSource):
+    if not isinstance(source := settings.style_source, KeyframeSource):
         return settings
     index = source.cache
     for file in (index, *sorted(index.parent.glob(f"{index.name.partition('.')[0]}.*.npz"))):

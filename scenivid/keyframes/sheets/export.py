@@ -139,7 +139,7 @@ def _save_sheet(
     boxes = layout.boxes[: len(times)]
     sheet = Image.new("RGB", layout.size[::-1], "white")
     for time, box in zip(times, boxes, strict=True):
-        frame = read_frame(source, time, replace(settings, paint="full"))
+        frame = read_frame(source, time, replace(settings, inference_size="full"))
         sheet.paste(Image.fromarray(resize_image(frame.image, layout.panel_size)), box)
     sheet.save(data := io.BytesIO(), "PNG")
     atomic.write_file(file, data.getvalue())

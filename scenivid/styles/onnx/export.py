@@ -38,7 +38,7 @@ TOLERANCE = 1e-3
 """Maximum difference between the exported network and PyTorch, for values in [0, 1]."""
 _OPSET = 18
 """Version of ONNX's operators: a higher one would shut out older runtimes."""
-_EXPORTED = ("grade", "lut", "ink", "paint")
+_EXPORTED = ("grade", "lut", "ink", "inference-size")
 """The keys of a style file that an ONNX file can hold."""
 _log = logging.getLogger(__name__)
 
@@ -82,9 +82,9 @@ def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     network, _ = load_checkpoint(find(name_or_path))
     file, card = resolve_style_file(canonical_name(name_or_path)), card_of(name_or_path)
     card = replace(card, drawing_lut="")  # it becomes part of the network
-    paint = file.values.get("paint", "auto")
-    if paint != "auto":
-        card = replace(card, paint=paint if isinstance(paint, int) else None)
+    size = file.values.get("inference-size", "auto")
+    if size != "auto":
+        card = replace(card, inference_size=size if isinstance(size, int) else None)
     grade = style_grade(file)
     if not isinstance(network, Pyramid):
         lut = None if grade is None else lut_to_tensor(bake_lut(grade.combine_with(None)))
@@ -100,8 +100,8 @@ def export_onnx(name_or_path: str, path: Path) -> float:
 
     A style with outlines outputs them as a fourth channel, 1 on a line (see `ink.compose`).
 
-    The network is exported at full strength. From a style file, the colour grade, the LUT, `ink` and `paint`
-    are exported; a warning names its other keys.
+    The network is exported at full strength. From a style file, the colour grade, the LUT, `ink` and
+    `inference-size` are exported; a warning names its other keys.
     H and W must be multiples of the metadata entry `scenivid_multiple`; the card is in `scenivid_card`.
     Before the file is written, it is run by onnxruntime at other sizes than the traced one, and verified.
 

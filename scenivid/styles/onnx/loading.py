@@ -123,7 +123,7 @@ def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxO
         path.stem,
         "onnx",
         description=f"{path.name}, {options.layout}, {ranges} range",
-        paint=_parse_number(meta.get("scenivid_paint"), int),
+        inference_size=_parse_number(meta.get("scenivid_paint"), int),
         ink=_parse_number(meta.get("scenivid_ink"), float),
     )
     _log.debug("%s: %s", card.description, geometry)

@@ -137,7 +137,7 @@ def model_card(recipe: Recipe, step: int) -> ModelCard:
         params=asdict(recipe.network),
         **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
         data=recipe.data or (f"photographs of {recipe.photos.name}, licences not given",),
-        paint=recipe.paint,
+        inference_size=recipe.paint,
         ink=painter_style(recipe.style).ink if recipe.network.line else None,
         recipe=f"scenivid train lite, {origin}, {step} steps of "
         f"{recipe.batch + recipe.moved} crops of {recipe.crop} × {recipe.crop}, seed {recipe.run.seed}",

@@ -83,7 +83,7 @@ def write_drawn_style(
     card = replace(
         card,
         params={**base.params, "look": asdict(grade.palette(Palette(**base.params["look"])))},
-        paint=base.paint,
+        inference_size=base.inference_size,
         flats=base.flats,
         ink=base.ink if outlines else 0.0,
         line_width=round(width, 2),

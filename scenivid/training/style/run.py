@@ -273,7 +273,7 @@ def write_style(
         recipe.description,
         **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
         data=recipe.data or (f"images of {(recipe.pairs or recipe.photos).name}, licences not given",),
-        paint=recipe.paint,
+        inference_size=recipe.paint,
         ink=recipe.ink,
         flats=recipe.flats,
         recipe=f"{command}, {origin}, {step} steps of {recipe.batch + 1} crops of "

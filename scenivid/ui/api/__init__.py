@@ -48,7 +48,6 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
             "folders": folders,
             "link": request.state.link,
             "phone": _phone_address(request, host, key),
-            "painting": None,  # kept for clients of earlier versions, which reported a missing package here
         }
 
     @router.get("/kernels", summary="Get the progress of the first start's compilation: 0 to 1, or null")

@@ -131,7 +131,6 @@ JOB_OPTIONS: dict[str, Any] = {
         "items": TEXT,
         "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character",
     },
-    "minutes": {"description": "ignored; accepted for compatibility"},
 }
 
 

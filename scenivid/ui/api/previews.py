@@ -15,7 +15,6 @@ from fastapi.responses import Response
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, resize_image
@@ -80,7 +79,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     )
     def download(options: str = "{}") -> dict[str, str | None]:
         settings = Choices.from_json(json_object(options, "options")).settings()
-        return faces.download(allow_face_models(RunSettings.of(settings)))
+        return faces.download(allow_face_models(settings))
 
     @router.post(
         "/stills",
@@ -214,7 +213,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
             {"source": SOURCE, "painted": JOB_OPTIONS["painted"]},
             {
                 "at": SECONDS,
-                **{name: JOB_OPTIONS[name] for name in ("minutes", *PROPAGATION_OPTIONS)},
+                **{name: JOB_OPTIONS[name] for name in PROPAGATION_OPTIONS},
                 "watched": FLAG,
             },
         ),

@@ -14,6 +14,7 @@ from typing import Any, Literal
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
+from scenivid.renamed import rename_keys, without_removed_keys
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
@@ -30,7 +31,7 @@ REMOVED = "removed"
 """A marker file for a job that was removed recently, and can still be restored."""
 LOG = "log.jsonl"
 """File with the output of `stylize --progress json`."""
-VERSION = 1
+VERSION = 2
 """Version of `RECORD`; records without one have version 1."""
 _log = logging.getLogger(__name__)
 
@@ -104,6 +105,8 @@ class JobStore:
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
+        self.unreadable: list[Path] = []
+        """The records that `load` has skipped."""
 
     def folder(self, job: UiJob) -> Path:
         return self._storage.jobs(job.user) / job.id
@@ -142,13 +145,15 @@ class JobStore:
                     continue
                 try:
                     jobs.append(_read(folder / RECORD))
-                except (OSError, ValueError, TypeError, KeyError, ScenividError) as exc:
+                except (OSError, ValueError, TypeError, KeyError, AttributeError, ScenividError) as exc:
                     _log.warning("job %s is skipped: %s", folder.name, exc)
+                    self.unreadable.append(folder / RECORD)
         return sorted(jobs, key=lambda job: job.created)
 
     def report(self, job: UiJob) -> dict[str, Any] | None:
         """Return the run's final report, or None if it hasn't finished."""
-        return read_object(self.folder(job) / REPORT)
+        report = read_object(self.folder(job) / REPORT)
+        return report and report | {"settings": rename_keys(report.get("settings", {}))}
 
     def as_json(self, job: UiJob) -> dict[str, Any]:
         """Serialize a job for the API, without any server path that the user didn't name."""
@@ -207,7 +212,8 @@ def _read(path: Path) -> UiJob:
     values = json.loads(path.read_text(encoding="utf-8"))
     if values.pop("version", 1) > VERSION:
         raise ConfigError("it was written by a newer version of scenivid: upgrade")
-    values["choices"] = Choices(**values["choices"])  # its style may have been removed since
+    choices = without_removed_keys(rename_keys(values["choices"]))
+    values["choices"] = Choices(**choices)  # its style may have been removed since
     values["source_path"] = Path(values["source_path"])
     values["pictures"] = tuple(map(Path, values.get("pictures", ())))
     values["files"] = as_paths(values.get("files", {}))

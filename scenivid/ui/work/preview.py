@@ -13,7 +13,6 @@ from typing import Any
 import numpy as np
 
 from scenivid.engine.resume.states import load_states
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.stream import StyledFrame, stylize_clips
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
@@ -75,8 +74,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
                     write_source(clip)
                     yield clip
 
-            run = RunSettings.of(settings)
-            with closing(stylize_clips(source_clips(), run, aspect, reader, shot=shot)) as frames:
+            with closing(stylize_clips(source_clips(), settings, aspect, reader, shot=shot)) as frames:
                 for number, frame in enumerate(frames):
                     if number == 0:  # the estimated time should not include loading the style
                         progress = meter.begin("preview", done=1)
@@ -85,7 +83,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
     per_frame = replace(settings, consistency=0.0)
     with _variant_writer(folder, "without", info, *part) as write, open_video(folder / "source.mp4") as copy:
         clips = (Clip(clip.array, pts) for clip, (pts, _) in zip(copy.clips(1), times, strict=True))
-        with closing(stylize_clips(clips, RunSettings.of(per_frame), aspect, reader, shot=shot)) as frames:
+        with closing(stylize_clips(clips, per_frame, aspect, reader, shot=shot)) as frames:
             for number, frame in enumerate(frames):
                 write(_clip(frame, times[number]))
                 progress(len(times) + number + 1, 2 * len(times))

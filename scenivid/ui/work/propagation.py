@@ -25,7 +25,7 @@ from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders
 
-PROPAGATION_OPTIONS = ("paint", "propagation", "start", "duration", "tone_map", "order")
+PROPAGATION_OPTIONS = ("inference_size", "propagation", "start", "duration", "tone_map", "order")
 """The options that a propagation uses, besides `painted`."""
 _NOTES = "notes.json"
 _SHORT_S = 10.0
@@ -67,9 +67,7 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
             except DataError as exc:
                 raise DataError(strip_folders(str(exc), *private_folders)) from exc
         seconds = time.monotonic() - started
-        record = json.dumps(
-            {"style": result.style, "carried": str(result.keyframe_cache), "seconds": seconds}
-        )
+        record = json.dumps({"style": result.style, "carried": str(result.carried), "seconds": seconds})
         for file in _preview_file(source, choices), propagation_file(source, choices):
             write_file(file, record)
 
@@ -162,7 +160,7 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
         raise ConfigError(
             f"these keyframes have no transparency, so they would hide {choices.over}: omit over"
         )
-    return replace(settings, style=choices.over or str(style), keyframe_cache=cache_file)
+    return replace(settings, style=choices.over or str(style), carried=cache_file)
 
 
 @contextmanager

@@ -125,7 +125,7 @@ def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
         Path(values["result"]),
         Path(values["folder"]) / f"{layout}.mp4",
         wipe=layout == "wipe",
-        upright=layout == "upright",
+        vertical=layout == "upright",
         start=start,
         duration=min(duration or _MAX_COMPARISON_S, _MAX_COMPARISON_S),
         tone_map=values["tone_map"],

@@ -325,7 +325,7 @@ def test_a_run_that_reused_tiles_keeps_its_history_and_its_weights(history):
 
 
 def test_a_draft_that_began_with_interpolation_continues_with_it(tmp_path):
-    journal = Journal(tmp_path, Fingerprint("a", "b", {}), resolved={"key_frames": 4})
+    journal = Journal(tmp_path, Fingerprint("a", "b", {}), resolved={"interpolate": 4})
     assert journal.pin(StylizeSettings("aozora", quality="draft")).interpolate == "auto"
 
 

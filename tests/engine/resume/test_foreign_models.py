@@ -18,7 +18,6 @@ from scenivid.cli import main
 from scenivid.engine import session
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.resume.work_folder import work_folder
-from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles import plugins
@@ -148,7 +147,7 @@ def test_other_styles_do_not_search_the_packages(install, monkeypatch):
     monkeypatch.setattr(metadata, "entry_points", search := Mock(wraps=metadata.entry_points))
     run(style="none")
     for style in "cel", "anime", "cel-5":
-        ModelCache().open(RunSettings.of(StylizeSettings(style)), None)
+        ModelCache().open(StylizeSettings(style), None)
     assert all(call.kwargs.get("group") != plugins.GROUP for call in search.call_args_list)
 
 
@@ -164,7 +163,7 @@ def test_the_web_ui_offers_a_plugin_and_loads_it_once_for_all_strengths(install)
     assert {card["name"]: card["about"] for card in style_cards()}["negative"] == "Inverts the colours."
     cache = ModelCache()
     choices = (Choices(style="negative", strength=strength) for strength in (0.5, 1))
-    weak, full = (cache.open(RunSettings.of(one.settings()), None) for one in choices)
+    weak, full = (cache.open(one.settings(), None) for one in choices)
     assert weak is full
 
 

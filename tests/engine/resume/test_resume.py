@@ -66,7 +66,7 @@ def clip(tmp_path: Path) -> Path:
 @pytest.fixture
 def settings(style: str) -> StylizeSettings:
     """Without the upscaling of small frames, which would only make these tests slower."""
-    return StylizeSettings(style=style, device="cpu", paint="full")
+    return StylizeSettings(style=style, device="cpu", inference_size="full")
 
 
 PLAIN = StylizeSettings("none", device="cpu", resume=True)
@@ -119,7 +119,9 @@ def test_a_stopped_run_gives_the_bytes_of_an_uninterrupted_one(
 def test_twice_stopped_deep_video_with_b_frames(tmp_path: Path, settings: StylizeSettings) -> None:
     # x265 doesn't give the same bytes twice for frames as small as the other tests'.
     clip = make_clip(tmp_path / "deep.mkv", 13, "yuv420p10le", (320, 180))
-    settings = replace(settings, codec="hevc", pixel_format="yuv420p10le", preset="ultrafast", paint=64)
+    settings = replace(
+        settings, codec="hevc", pixel_format="yuv420p10le", preset="ultrafast", inference_size=64
+    )
     stylize(clip, tmp_path / "whole.mp4", settings)
     resuming = replace(settings, resume=True)
     for frame in (7, 12):

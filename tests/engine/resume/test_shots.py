@@ -18,7 +18,6 @@ from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.resume.work_folder import open_journal
 from scenivid.engine.run import fingerprint_of
-from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentEdges, SegmentLengths, ShotTracker, States
@@ -42,7 +41,7 @@ def video(tmp_path: Path) -> Path:
 @pytest.fixture
 def settings(style: str) -> StylizeSettings:
     """Without the upscaling of small frames, which would only make these tests slower."""
-    return StylizeSettings(style=style, device="cpu", paint="full")
+    return StylizeSettings(style=style, device="cpu", inference_size="full")
 
 
 @pytest.fixture(autouse=True)
@@ -68,9 +67,7 @@ def _run_chain(
     settings: StylizeSettings, clips: list[Any], first: int, states: States, tensors: bool
 ) -> list[Any]:
     device, size = torch.device("cpu") if tensors else "cpu", (64, 96)
-    chain = build(
-        Request(RunSettings.of(settings), size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS)
-    )
+    chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS))
     chain.restore(states)
     with chain.running(chain.parts(clips, first), Stopwatch()) as parts:
         return list(parts)

@@ -14,7 +14,6 @@ from small_runs import Stop, read_array
 
 import scenivid
 from scenivid.engine.build import Request, build
-from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
@@ -156,7 +155,7 @@ def test_the_result_is_the_drawing_of_scene_in_other_colours(style, tmp_path):
 
 def test_the_card_sets_defaults_that_a_style_file_overrides(style, tmp_path):
     own = StylizeSettings(style)
-    assert (own.layers, own.line_width, own.model_grade) == ("on", 1.5, None)
+    assert (own.layers, own.line_width, own.model_source.grade) == ("on", 1.5, None)
     save_style(tmp_path / "thin.toml", StylizeSettings(style, line_width=1))
     saved = StylizeSettings(str(tmp_path / "thin.toml"))
     assert (saved.layers, saved.line_width, saved.look.grade) == ("on", 1, own.look.grade)
@@ -165,7 +164,7 @@ def test_the_card_sets_defaults_that_a_style_file_overrides(style, tmp_path):
 @pytest.mark.slow
 def test_only_a_drawing_with_a_learned_palette_gets_the_colour_memory(style):
     def has_memory(name):
-        chain = build(Request(RunSettings.of(StylizeSettings(name)), DAY.shape[1:]))
+        chain = build(Request(StylizeSettings(name), DAY.shape[1:]))
         return any(isinstance(stage, RememberColour) for stage in chain.stages)
 
     assert has_memory(style)

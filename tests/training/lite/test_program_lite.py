@@ -181,7 +181,7 @@ def test_the_strength_input_is_trained_at_every_second_step(recipe: Recipe, tmp_
         recipe, network=TINY.network, strengths=(), start=tmp_path / "dialled/aozora.safetensors"
     )
     LiteProgram(without, [Darkening()])
-    assert (card.paint, card.ink) == (540, painter_style("aozora").ink)
+    assert (card.inference_size, card.ink) == (540, painter_style("aozora").ink)
 
 
 def test_settings_that_do_not_fit_are_refused() -> None:

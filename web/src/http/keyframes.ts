@@ -44,8 +44,8 @@ export const keyframes: Backend["keyframes"] = {
     );
     return located.map(({ name, aligned, time, problem }) => ({ image: name, aligned, time, problem }));
   },
-  async propagate({ id }, at, { painted, propagation, paint, start, duration }, signal, onUpdate) {
-    await finish("painted", { source: id, at, painted, propagation, paint, start, duration }, signal, task => {
+  async propagate({ id }, at, { painted, propagation, inference_size, start, duration }, signal, onUpdate) {
+    await finish("painted", { source: id, at, painted, propagation, inference_size, start, duration }, signal, task => {
       const done = task.state === "done";
       onUpdate({
         ...toProgress(task.progress),

@@ -41,7 +41,11 @@ const NOTES: Record<string, Key | ""> = {
   pixel_format: "",
 };
 /** The translation of an offer, by the option that it changes. */
-const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint" };
+const OFFERS: Record<string, Key> = {
+  duration: "offer_duration",
+  on_error: "offer_skip",
+  inference_size: "offer_paint",
+};
 
 /** In other languages than English, the kind of error is translated. With `details`, the original message can be unfolded. */
 export function Explanation({

@@ -52,7 +52,7 @@ const HINTS: Record<string, Key> = {
   consistency: "hint_motion",
   twos: "hint_motion",
   quality: "hint_quality",
-  paint: "hint_detail",
+  inference_size: "hint_detail",
   size: "hint_file",
   format: "hint_file",
   picture: "hint_file",
@@ -192,7 +192,11 @@ function Styles() {
           styleChanges(name),
           !preset && name === now.style,
           styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
-          { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint },
+          {
+            strength: styleDefaults(name).strength,
+            consistency: 0,
+            inference_size: styleDefaults(name).inference_size,
+          },
         ),
       )}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
@@ -400,11 +404,15 @@ function Advanced() {
       <Slider name="glow" pictures />
       {now.faces === "anime" && <Slider name="face_strength" low={0.25} pictures />}
       {isVideo && <Slider name="consistency" />}
-      {supports("paint") && (
+      {supports("inference_size") && (
         <Group label={t("detail")}>
-          {([360, "auto", "full"] as const).map(paint => (
-            <Choice name="paint" checked={paint === now.paint} onChange={() => setOptions({ paint })}>
-              {t(`detail_${paint}`)}
+          {([360, "auto", "full"] as const).map(side => (
+            <Choice
+              name="inference_size"
+              checked={side === now.inference_size}
+              onChange={() => setOptions({ inference_size: side })}
+            >
+              {t(`detail_${side}`)}
             </Choice>
           ))}
         </Group>

@@ -15,7 +15,7 @@ import type {
   Trim,
 } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
-import { load, store } from "./storage.ts";
+import { load, renameKeys, store } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
@@ -135,7 +135,7 @@ const stored = load<{ style: string; dials: Partial<Settings> & { own_ink?: bool
 export const settings = signal<Settings>({
   ...DEFAULTS,
   picture: null,
-  ...stored?.dials,
+  ...renameKeys(stored?.dials ?? {}),
   ...CLIP_OPTIONS,
   style: stored?.style ?? "",
   ...(stored?.dials?.own_ink === false && { ink: null }),
@@ -208,7 +208,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     mask: one?.mask ?? null,
     start: one?.start ?? null,
     duration: one?.duration ?? null,
-    paint: Number(shared.paint) || shared.paint,
+    inference_size: Number(shared.inference_size) || shared.inference_size,
     format: isDefaultFormat ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null,
     ...(isImage && { twos: null, quality: null }),
@@ -291,7 +291,7 @@ export function styleChanges(style: string): Partial<Options> {
   const own = styleDefaults(style),
     before = styleDefaults(options.value.style);
   const effects = (["sky", "glow", "faces", "twos", "only"] as const).filter(name => own[name] !== NEUTRAL[name]);
-  const amounts = (["strength", "consistency", "paint"] as const).filter(
+  const amounts = (["strength", "consistency", "inference_size"] as const).filter(
     name => own[name] !== NEUTRAL[name] || options.value[name] === before[name],
   );
   return {
@@ -302,6 +302,6 @@ export function styleChanges(style: string): Partial<Options> {
 
 /** The options of a style as it is meant to be. Face recognition stays as the user has set it. */
 export function styleOptions(style: string): Partial<Options> {
-  const { strength, consistency, paint } = styleDefaults(style);
-  return { ...STYLE_OPTIONS, strength, consistency, paint, face_recognition: settings.value.face_recognition };
+  const { strength, consistency, inference_size } = styleDefaults(style);
+  return { ...STYLE_OPTIONS, strength, consistency, inference_size, face_recognition: settings.value.face_recognition };
 }

@@ -1,4 +1,5 @@
 /** What this browser remembers. Private windows and full disks may refuse, which only costs the convenience. */
+import { RENAMED_KEYS } from "./style-options.ts";
 
 export function load<Value>(name: string): Value | null {
   try {
@@ -8,6 +9,10 @@ export function load<Value>(name: string): Value | null {
     return null;
   }
 }
+
+/** Gives stored options today's keys. */
+export const renameKeys = <Values extends object>(values: Values) =>
+  Object.fromEntries(Object.entries(values).map(([key, value]) => [RENAMED_KEYS[key] ?? key, value])) as Values;
 
 /** Returns whether it was stored. */
 export function store(name: string, value: unknown): boolean {

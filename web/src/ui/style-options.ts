@@ -7,7 +7,7 @@ export interface StyleOptions {
   guard: "off" | "on" | null;
   like: string | null;
   consistency: number;
-  paint: number | "auto" | "full";
+  inference_size: number | "auto" | "full";
   twos: boolean | null;
   sky: string | null;
   glow: number | null;
@@ -33,7 +33,7 @@ export const STYLE_OPTIONS = {
   guard: null,
   like: null,
   consistency: 0.7,
-  paint: "auto",
+  inference_size: "auto",
   twos: null,
   sky: null,
   glow: null,
@@ -59,7 +59,7 @@ export const ENGINE_DEFAULTS = {
   guard: "off",
   like: null,
   consistency: 0.7,
-  paint: "auto",
+  inference_size: "auto",
   twos: false,
   sky: null,
   glow: null,
@@ -89,4 +89,11 @@ export const RANGES = {
   line_width: [0.25, 3],
   exposure: [-1.5, 1.5],
   saturation: [0, 2],
+};
+
+/** The keys that earlier releases stored, and today's. */
+export const RENAMED_KEYS: Record<string, string> = {
+  paint: "inference_size",
+  key_frames: "interpolate",
+  upright: "vertical",
 };

@@ -44,21 +44,21 @@ export interface Timing {
 
 /**
  * @param size the shorter side of the result; null leaves it to the quality
- * @param paint the shorter side at which the style runs; null for any
- * @param nearly a video up to this many times `paint` is stylized at its own size
+ * @param inferenceSize the shorter side at which the style runs; null for any
+ * @param nearly a video up to this many times `inferenceSize` is stylized at its own size
  */
 export function makePlan(
   source: Size,
   quality: Quality,
   size: number | null,
-  paint: number | null,
+  inferenceSize: number | null,
   nearly: number,
   renderer: Renderer,
 ): Plan {
   const short = Math.min(source.width, source.height),
     draft = quality === "draft";
   const seen = Math.min(
-    paint ?? LARGEST,
+    inferenceSize ?? LARGEST,
     draft ? Math.min(DRAFT_SIDE, short * Math.sqrt(DRAFT_PIXELS / (source.width * source.height))) : LARGEST,
   );
   let side = Math.min(short, LARGEST, size ?? (draft ? DRAFT_SIDE : LARGEST));

@@ -3,7 +3,7 @@
 export interface Style {
   name: string;
   /** Shorter side, in pixels, that it paints at; null for any. */
-  paint: number | null;
+  inference_size: number | null;
   /** Darkness of its lines, 0 to 1. */
   ink: number;
   /** Sides of its pictures are multiples of this. */
@@ -66,13 +66,19 @@ export function readStyle(name: string, onnx: Uint8Array): Style | null {
     .map(([, entry]) => fields(entry).map(([, text]) => new TextDecoder().decode(text)));
   const {
     scenivid_range: range,
-    scenivid_paint: paint,
+    scenivid_paint: side,
     scenivid_ink: ink = "0",
     scenivid_multiple: multiple,
   } = Object.fromEntries(entries);
-  const style = { name, paint: paint ? Number(paint) : null, ink: Number(ink), multiple: Number(multiple), look: null };
+  const style = {
+    name,
+    inference_size: side ? Number(side) : null,
+    ink: Number(ink),
+    multiple: Number(multiple),
+    look: null,
+  };
   const valid = range === "unit" && Number.isInteger(style.multiple) && style.multiple >= 1 && style.multiple <= 256;
-  return valid && style.ink >= 0 && style.ink <= 1 && (style.paint ?? 16) >= 16 ? style : null;
+  return valid && style.ink >= 0 && style.ink <= 1 && (style.inference_size ?? 16) >= 16 ? style : null;
 }
 
 /** The length-delimited fields of a message, with their numbers, up to the first that isn't valid. */

@@ -303,7 +303,7 @@ async function tryOut(style: Style): Promise<boolean> {
 }
 
 function planFor(source: Size, quality: Quality, { style, size }: Options): Plan {
-  return makePlan(source, quality, size, named(style).paint, known.engine.finish.nearly, renderer);
+  return makePlan(source, quality, size, named(style).inference_size, known.engine.finish.nearly, renderer);
 }
 
 function lookOf({ style: name, strength, ink, consistency }: Options): Look {

@@ -1,4 +1,4 @@
-"""The conversion of the public settings to the engine's record."""
+"""Where the settings say that the stylized frames come from."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -6,21 +6,15 @@ from pathlib import Path
 import pytest
 
 from scenivid.engine.run import Report, add_keyframe_time, with_keyframe_time
-from scenivid.engine.run_settings import (
-    KeyframeSource,
-    ModelSource,
-    PrestylizedSource,
-    RunSettings,
-    with_keyframes,
-)
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, with_keyframes
+from scenivid.engine.style_source import KeyframeSource, ModelSource, PrestylizedSource
 
 CACHE = Path("keyframes.npz")
 
 
-def test_the_record_has_current_names_and_the_values_of_the_style():
-    run = RunSettings.of(StylizeSettings("anime", paint=360, key_frames=2, glow=0.25))
-    assert (run.source.style, run.source.name, run.layers) == ("anime", "ink", "on")
+def test_the_settings_have_the_values_of_the_style():
+    run = StylizeSettings("anime", inference_size=360, interpolate=2, glow=0.25)
+    assert (run.style_source.style, run.style_source.name, run.layers) == ("anime", "ink", "on")
     assert (run.inference_size, run.interpolate, run.effects.glow) == (360, 2, 0.25)
 
 
@@ -28,14 +22,14 @@ def test_the_record_has_current_names_and_the_values_of_the_style():
     ("over", "background"), [(None, None), ("none", ModelSource()), ("cel", ModelSource("cel", "cel"))]
 )
 def test_the_path_of_keyframes_is_never_a_model(over, background):
-    run = RunSettings.of(with_keyframes(StylizeSettings(), CACHE, over))
-    assert run.source == KeyframeSource(CACHE, background)
-    assert run.model.name == (over or "none")
+    run = with_keyframes(StylizeSettings(), CACHE, over)
+    assert run.style_source == KeyframeSource(CACHE, background)
+    assert run.model_source.name == (over or "none")
 
 
 def test_a_prestylized_video_replaces_the_model():
-    run = RunSettings.of(StylizeSettings(painted_film=Path("other.mp4"), painted_fps=12))
-    assert (run.source, run.model.name) == (PrestylizedSource(Path("other.mp4"), 12), "none")
+    run = StylizeSettings(painted_film=Path("other.mp4"), painted_fps=12)
+    assert (run.style_source, run.model_source.name) == (PrestylizedSource(Path("other.mp4"), 12), "none")
 
 
 def test_the_time_of_keyframes_follows_copies_of_the_settings_into_one_report():
