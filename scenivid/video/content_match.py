@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import replace
 from itertools import islice, pairwise
 
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.video.pairing import Pairing, nearest
 from scenivid.video.reading.reader import VideoReader
 
-Edges = NDArray[np.float64]
-"""The start of each frame, and the end of the last."""
-Rule = tuple[Edges, Edges]
-"""The edges of both inputs in a common unit, from 0."""
+SLACK = 0.75
+"""Lengths that differ by less than this many frames are equal."""
 _SIDE = 32
 """Side of the thumbnails that are compared, in pixels."""
 _PROBES = 24
@@ -35,35 +34,6 @@ _OVERLAP_BONUS = 0.05
 _log = logging.getLogger(__name__)
 
 
-@dataclass(frozen=True, eq=False)
-class Placement:
-    """Where the second input lies on the first."""
-
-    rule: Rule
-    shift: float = 0.0
-    """Where the second begins, in the rule's unit; negative if it begins before the first."""
-
-    @property
-    def overlap(self) -> float:
-        """The common part, as a fraction of the shorter input."""
-        first, second = (float(edges[-1]) for edges in self.rule)
-        return (min(first, self.shift + second) - max(self.shift, 0)) / min(first, second)
-
-
-def slack(rule: Rule) -> float:
-    """A difference in length that is less than a frame."""
-    return 0.75 * max(float(np.median(np.diff(edges))) for edges in rule)
-
-
-def has_equal_lengths(rule: Rule) -> bool:
-    return bool(abs(rule[0][-1] - rule[1][-1]) < slack(rule))
-
-
-def nearest(edges: Edges, values: Edges) -> NDArray[np.intp]:
-    """The index of the edge that is closest to each value."""
-    return np.searchsorted((edges[1:] + edges[:-1]) / 2, values)
-
-
 class ContentMatcher:
     """Scores placements, and decodes only as far as they need. The readers can't be used afterwards."""
 
@@ -73,28 +43,28 @@ class ContentMatcher:
         self._clips = first.sdr_clips(1), second.sdr_clips(1)
         self._thumbnails: tuple[list[NDArray[np.float32]], ...] = [], []
 
-    def search(self, rules: Sequence[Rule]) -> Placement | None:
+    def search(self, pairings: Sequence[Pairing]) -> Pairing | None:
         """Find the placement with which the images agree best; None if none is a match."""
         matches = []
         for begin, end in pairwise(_ROUNDS):
-            placements = (one for rule in rules for one in _list_placements(rule, begin, end))
+            placements = (one for pairing in pairings for one in _list_placements(pairing, begin, end))
             matches += [(score, one) for one in placements if (score := self._score(one)) > _MIN_SCORE]
             if any(score > _CERTAIN_SCORE for score, _ in matches):
                 break
         best = max(matches, key=lambda match: match[0] + _OVERLAP_BONUS * match[1].overlap, default=None)
         return best[1] if best else None
 
-    def choose(self, expected: Placement, rival: Placement) -> Placement:
+    def choose(self, expected: Pairing, rival: Pairing) -> Pairing:
         """Return `expected`, unless `rival` is clearly a better match."""
         needed = max(self._score(expected) + _OVERRULE_MARGIN, _MIN_SCORE)
         return rival if needed < 1 and self._score(rival) > needed else expected
 
-    def _score(self, placement: Placement) -> float:
+    def _score(self, placement: Pairing) -> float:
         """The correlation of both inputs' motion at the start of their overlap; 0 if it can't be measured."""
         later = int(placement.shift >= 0)
         earlier = 1 - later
-        edges = placement.rule[earlier]
-        starts = placement.rule[later][:-1][:_PROBED_FRAMES] + abs(placement.shift)
+        edges = placement.edges[earlier]
+        starts = placement.edges[later][:-1][:_PROBED_FRAMES] + abs(placement.shift)
         count = int(np.searchsorted(starts, (edges[-2] + edges[-1]) / 2))
         if count < 2:
             return 0.0
@@ -117,13 +87,13 @@ class ContentMatcher:
         return np.asarray(vector / max(float(np.linalg.norm(vector)), 1.0))
 
 
-def _list_placements(rule: Rule, begin: int, end: int) -> Iterator[Placement]:
+def _list_placements(pairing: Pairing, begin: int, end: int) -> Iterator[Pairing]:
     """Let each input begin at the frames `begin` to `end` of the other, while they overlap enough to tell."""
-    if has_equal_lengths(rule):
+    if abs(pairing.overhang) < SLACK:
         end = 1
-    for sign, edges in zip((1, -1), rule, strict=True):
+    for sign, edges in zip((1, -1), pairing.edges, strict=True):
         frames = len(edges) - 1
         for frame in range(begin, min(end, frames)):
-            placement = Placement(rule, sign * float(edges[frame]))
+            placement = replace(pairing, shift=sign * float(edges[frame]))
             if placement.overlap >= 1 / 2 or frames - frame >= _PROBES:
                 yield placement

@@ -1,8 +1,7 @@
 """Reads two versions of a video in step, although one may be an excerpt or have another frame rate.
 
-Either may be an image sequence or a still image. Frames correspond by time, by their order, or by the numbers
-in their file names. If one of these rules gives both inputs the same length, it applies. Otherwise
-`content_match` searches for their overlap.
+Either may be an image sequence or a still image. If a pairing gives both inputs the same length, it applies.
+Otherwise `content_match` searches for their overlap.
 """
 
 from __future__ import annotations
@@ -19,23 +18,15 @@ import numpy as np
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Pixels, convert_depth
 from scenivid.video.container import is_pipe
-from scenivid.video.content_match import (
-    ContentMatcher,
-    Edges,
-    Placement,
-    Rule,
-    has_equal_lengths,
-    nearest,
-    slack,
-)
+from scenivid.video.content_match import SLACK, ContentMatcher
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
+from scenivid.video.pairing import Edges, Pairing, frame_times, list_pairings, nearest
 from scenivid.video.patterns import is_pattern
 from scenivid.video.reading.images.stills import order_notes
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
-from scenivid.video.sequences import sequence_positions
 
 _BATCH = 4
 """Frames decoded at a time."""
@@ -203,24 +194,22 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
     Raises:
         InputError: the inputs have no frame in common from `start` on.
     """
-    a, b = _edges(first), _edges(second)
-    name_a, name_b = first.info.path.name, second.info.path.name
-    timed = has_rate or not (first.info.names or second.info.names)
-    by_order = np.arange(float(len(a))), np.arange(float(len(b)))
-    rules = [(a, b)] if has_rate else [(a, b), by_order] if timed else [by_order]
-    if not timed and second.info.names:
-        numbers = sequence_positions(second.info.names)
-        rules.append((by_order[0], np.append(numbers, numbers[-1] + 1.0)))
+    source, stylized = frame_times(first, max_step=1), frame_times(second)
+    assert source and stylized, "only pipes have no times"
+    a, b, name_a, name_b = source.time_edges, stylized.time_edges, source.name, stylized.name
+    timed = has_rate or (source.timed and stylized.timed)
+    pairings = list_pairings(source, replace(stylized, timed=timed))[::-1]  # a player goes by time
+    pairings = [one for one in pairings if one.by_time or not has_rate]
     index = min(int(np.searchsorted(a, float(start or 0) - 1e-6)), len(a) - 1)
     notes = []
-    placement = _place(first, second, rules, None if start is None else index, has_rate)
+    placement = _place(first, second, pairings, None if start is None else index, has_rate)
     if placement is None:
-        placement = Placement(rules[0])
+        placement = pairings[0]
         notes.append(
             f"{name_a} and {name_b} differ in length and can't be aligned by their content: if they are "
             f"out of step, give --start{'' if timed else ' or --fps'}"
         )
-    u, v = placement.rule
+    u, v = placement.edges
     shift = placement.shift
     common = np.unique(np.clip(v + shift, u[index], u[-1]))
     if len(common) < 2:
@@ -230,7 +219,7 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
     shown, own = np.interp(common, u, a), np.interp(common, v + shift, b)
     snapped = a[nearest(a, shown)]
     shown = np.where(abs(snapped - shown) < min(_ROUNDING_S, np.diff(shown).min() / 2), snapped, shown)
-    if shift or not any(map(has_equal_lengths, rules)) or not has_equal_lengths((a, b)):
+    if shift or max(abs(placement.overhang), abs(replace(placement, by_time=True).overhang)) >= SLACK:
         notes.append(
             f"{name_a} from {shown[0]:.2f} to {shown[-1]:.2f} s (of {a[-1]:.2f} s) is matched with "
             f"{name_b} from {own[0]:.2f} to {own[-1]:.2f} s (of {b[-1]:.2f} s)"
@@ -239,26 +228,21 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
     return Overlap(shown, own, tuple(notes))
 
 
-def _edges(reader: VideoReader) -> Edges:
-    assert reader.seconds is not None and reader.info.duration, "only pipes and still images have no times"
-    return np.append(reader.seconds, float(reader.info.duration))
-
-
 def _place(
-    first: VideoReader, second: VideoReader, rules: list[Rule], start: int | None, has_rate: bool
-) -> Placement | None:
+    first: VideoReader, second: VideoReader, pairings: list[Pairing], start: int | None, has_rate: bool
+) -> Pairing | None:
     """Place `second` on `first`, whose frame `start` the user may have named; None if nothing fits."""
-    at_start = Placement(rules[0], rules[0][0][start or 0])
-    if whole := next(filter(has_equal_lengths, rules), None):
-        together = Placement(whole)
-        return ContentMatcher(first, second).choose(together, at_start) if start else together
-    length_a, length_b = (edges[-1] for edges in at_start.rule)
-    if start is not None and at_start.shift + length_b <= length_a + slack(at_start.rule):
+    usual = pairings[0]
+    at_start = replace(usual, shift=usual.edges[0][start or 0])
+    if whole := next((one for one in pairings if abs(one.overhang) < SLACK), None):
+        return ContentMatcher(first, second).choose(whole, at_start) if start else whole
+    if start is not None and at_start.overhang <= SLACK:
         return at_start
-    a, b = _edges(first), _edges(second)
-    stretched = a, b * a[-1] / b[-1]  # such as every other frame, extracted as images
+    if not has_rate:  # `second` may be every other frame, extracted as images
+        rate_hz = usual.stylized.position_edges[-1] / usual.source.duration_s
+        pairings = [*pairings, Pairing(usual.source, usual.stylized.at_rate(rate_hz), by_time=True)]
     matcher = ContentMatcher(first, second)
-    found = matcher.search(rules if has_rate else [*rules, stretched])
+    found = matcher.search(pairings)
     if start is None:
         return found
     return matcher.choose(at_start, found) if found else at_start

@@ -26,7 +26,6 @@ from scenivid.engine.build import Request, build
 from scenivid.engine.prestylized.deflicker import deflicker_settings
 from scenivid.engine.prestylized.matching import (
     MAX_MISSING_FRAMES,
-    FrameTimes,
     match_frames,
 )
 from scenivid.engine.prestylized.reader import PrestylizedReader
@@ -35,6 +34,7 @@ from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths
 from scenivid.video.open import open_video
+from scenivid.video.pairing import FrameTimes
 from scenivid.video.sequences import sequence_positions
 
 SHOTS, FRAMES = 3, sum(LENGTHS[:3])

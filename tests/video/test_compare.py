@@ -11,10 +11,12 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main
+from scenivid.engine.prestylized.matching import match_frames
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.pixels import to_float
 from scenivid.video.compare import compare
 from scenivid.video.open import open_video
+from scenivid.video.pairing import frame_times
 from scenivid.video.tonemap import tonemap
 
 RED, BLUE = (200, 30, 30), (30, 30, 200)
@@ -238,6 +240,17 @@ def test_both_halves_and_the_audio_are_in_step(tmp_path, a, b, options, left, ri
         with av.open(str(output)) as file:
             levels = np.hstack([frame.to_ndarray()[0] for frame in file.decode(audio=0)])
         assert levels[400::800].tolist() == list(left)
+
+
+@pytest.mark.parametrize(
+    "b", [("b.mkv", ALL, 25), ("b.mkv", ALL[::2], 5), ("b", ALL), ("b", [n for n in ALL if n % 3 != 2])]
+)
+def test_compare_shows_the_pairs_that_deflicker_uses(tmp_path, b):
+    inputs = _numbered(tmp_path / "a.mkv", ALL), _numbered(tmp_path / b[0], *b[1:])
+    with open_video(inputs[0]) as source, open_video(inputs[1]) as stylized:
+        match = match_frames(frame_times(source), 0, len(ALL), frame_times(stylized))
+    compare(*inputs, tmp_path / "out.mkv")
+    assert _numbers(tmp_path / "out.mkv") == [list(ALL), [b[1][index] for index in match.indices]]
 
 
 def test_inputs_that_cannot_be_aligned_get_a_note_or_an_error(tmp_path):

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.engine.keywords import keywords_in_errors
-from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, is_same_video, to_sdr_image
+from scenivid.engine.prestylized.reader import PrestylizedReader, is_same_video, to_sdr_image
 from scenivid.engine.run import Report, stylize
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings
@@ -25,6 +25,7 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
 from scenivid.pixels import PlanarImage
 from scenivid.video.container import is_pipe
+from scenivid.video.pairing import frame_times
 from scenivid.video.random_access import IndexedReader
 
 _MIN_SIMILARITY = 0.3

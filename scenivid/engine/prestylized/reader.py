@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from scenivid.engine.prestylized.agreement import PairingJudge
-from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, FrameTimes, match_frames
+from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, match_frames
 from scenivid.engine.prestylized.screening import FrameWindow, Screen
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.style_source import PrestylizedSource
@@ -23,11 +23,11 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, PlanarImage
 from scenivid.video.info import VideoInfo
+from scenivid.video.pairing import frame_times
 from scenivid.video.patterns import check_output
 from scenivid.video.random_access import IndexedReader, frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.rgb import over_black
-from scenivid.video.sequences import sequence_positions
 from scenivid.video.tonemap import as_sdr
 from scenivid.video.writing.writer import is_standard_output
 
@@ -229,23 +229,6 @@ def open_prestylized(
         check_output(output, settings.style_source.path, overwrite=True)
     with closing(PrestylizedReader(settings.style_source, source, settings, notes)) as reader:
         yield reader
-
-
-def frame_times(reader: VideoReader, rate_hz: Fraction | None = None, max_step: int = 2) -> FrameTimes | None:
-    """Return the timing of a video's frames, or None for a pipe.
-
-    Args:
-        rate_hz: a frame rate that overrides the video's own timestamps.
-        max_step: file numbers count as frame positions if they rise by at most this much on average.
-    """
-    info, seconds = reader.info, reader.seconds
-    if seconds is None:
-        return None
-    name = info.path.name or str(info.path)
-    positions = sequence_positions(info.names, max_step) if len(info.names) > 1 else np.arange(len(seconds))
-    duration_s = float(info.duration or 0) or float(seconds[-1]) + 1 / float(info.rate_hz)
-    times = FrameTimes(name, seconds, duration_s, positions, timed=not info.names)
-    return times if rate_hz is None else times.at_rate(float(rate_hz))
 
 
 def to_sdr_image(clip: Clip, info: VideoInfo, size: tuple[int, int]) -> PlanarImage:
