@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import logging
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING, Any, Literal
 from scenivid.batch.records import (
     RECORDS_FOLDER,
     JobRecord,
+    is_earlier_drawing,
+    keep_batch_style,
     output_digest,
     read_record,
     record_path,
@@ -25,16 +27,13 @@ from scenivid.batch.sources import SkippedPath, find_sources, free_path, keep_se
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.alpha_format import keep_transparency
-from scenivid.engine.default_style import resolve_default, with_default
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
 from scenivid.notes import Note
-from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location, reveals_location
 
@@ -227,22 +226,9 @@ def retry_locked_jobs(
 
 def pin_model_versions(jobs: Iterable[Job], stylizer: Stylizer | None = None) -> list[Job]:
     """Return the jobs with the default style and the model versions that an earlier run of the batch used."""
-    jobs = _pin_default_style(list(jobs), stylizer)
-    versions = {job.settings.style: job.settings.style for job in jobs}
-    for job in jobs:
-        style = job.settings.style
-        if versions[style] != style or not earlier_versions(style):
-            continue
-        previous = _previous_fingerprint(job)
-        if previous is not None and (version := upgrade.model_version_of(style, previous)) != style:
-            versions[style] = version
-            _log.warning(
-                "this batch started with an earlier model version of %s and continues with it (%s): "
-                "for the current version, pass --overwrite without --resume, or choose another folder",
-                style,
-                version,
-            )
-    return [replace(job, settings=replace(job.settings, style=versions[job.settings.style])) for job in jobs]
+    jobs = list(jobs)
+    kept = keep_batch_style([(job.settings, _previous_fingerprint(job)) for job in jobs], stylizer)
+    return [replace(job, settings=settings) for job, settings in zip(jobs, kept, strict=True)]
 
 
 @contextmanager
@@ -287,9 +273,9 @@ class JobRunner:
         if job.source.exists() and not (job.source.is_file() or job.source.is_dir()):
             raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
         settings = job.settings
-        record, existing = read_record(record_file), output_digest(job.output)
+        record, existing = read_record(record_file, settings.overwrite), output_digest(job.output)
         current = self._fingerprint(job, record.done or record.begun)
-        interrupted = record.begun is not None and not _changes(record.begun, current)
+        interrupted = record.begun is not None and not record.begun.differences(current)
         if existing and not settings.overwrite:
             if not interrupted or existing == record.before:
                 skipped = _skip_existing(job, record_file, record, current)
@@ -339,32 +325,16 @@ class JobRunner:
         return current
 
 
-def _pin_default_style(jobs: Sequence[Job], stylizer: Stylizer | None) -> list[Job]:
-    """Resolve the default style. New jobs of a batch that began with a former default get that one."""
-    recorded = [_previous_fingerprint(job) if job.settings.look.is_default else None for job in jobs]
-    formers = [upgrade.former_default(previous) if previous else None for previous in recorded]
-    first = next(filter(None, formers), None)
-    current = [resolve_default(job.settings, stylizer) for job in jobs]
-    pinned = [
-        with_default(job.settings, style) if (style := former if previous else first) else settings
-        for job, settings, previous, former in zip(jobs, current, recorded, formers, strict=True)
-    ]
-    if pinned != current:
-        _log.warning(
-            "this batch started with the style %s and continues with it: "
-            "for the current default, pass --overwrite without --resume, or choose another folder",
-            first,
-        )
-    return [replace(job, settings=settings) for job, settings in zip(jobs, pinned, strict=True)]
-
-
 def _previous_fingerprint(job: Job) -> Fingerprint | None:
     """Return the fingerprint of the earlier work that a job would keep, if any."""
     # An interrupted job rolls back its record, so the first job of a batch leaves only its journal.
     previous = interrupted_fingerprint(job.output) if job.settings.resume else None
     if previous is not None or job.settings.overwrite:
         return previous
-    record = read_record(_record_file(job))
+    try:
+        record = read_record(_record_file(job))
+    except OutputError:  # it fails only its own job
+        return None
     return record.done or record.begun
 
 
@@ -383,8 +353,8 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         return _skipped(job, _UNRECORDED)
     if record.done is None:
         raise OutputError(f"{job.output} already exists and was not made by this batch: {advice}")
-    is_earlier = upgrade.is_earlier_drawing(record.done, current, job.settings)
-    if not is_earlier and (changes := _changes(record.done, current)):
+    is_earlier = is_earlier_drawing(record.done, current, job.settings)
+    if not is_earlier and (changes := record.done.differences(current)):
         raise OutputError(f"{job.output} already exists, but {'; '.join(changes)}: {advice}")
     if not record.is_intact(job.output):
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")
@@ -404,12 +374,8 @@ def _has_face_models() -> bool:
     return is_intact(FACES)
 
 
-def _changes(recorded: Fingerprint, current: Fingerprint) -> list[str]:
-    return upgrade.upgrade_fingerprint(recorded, current).differences(current)
-
-
 def _looks_complete(job: Job) -> bool:
-    """Whether the output has the expected resolution and length. Early releases wrote no records."""
+    """Whether the output has the expected resolution and length."""
     try:
         source, output = probe(job.source), probe(job.output)
     except InputError:

@@ -301,10 +301,7 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
 
 
 def keep_separate_images(sources: Sequence[BatchSource], source: Path, output: Path) -> list[BatchSource]:
-    """Replace each sequence by its images if an earlier run of the batch has written them separately.
-
-    Releases up to 1.4 did so for all frames next to a video, and those up to 1.7 for dated frames.
-    """
+    """Replace each sequence by its images if an earlier run of the batch has written them separately."""
     kept: list[BatchSource] = []
     for item, target in zip(sources, outputs_for(sources, source, output), strict=True):
         mirror = output / item.path.relative_to(source)

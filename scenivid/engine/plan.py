@@ -31,7 +31,7 @@ from scenivid.styles.bands import Bands, plan_bands
 from scenivid.styles.families import upscaled_size
 
 COLOUR_MEMORY = "colour_memory"
-"""The resolved setting of a run with a colour memory. Runs that began up to release 1.5 lack it."""
+"""The resolved setting of a run with a colour memory."""
 OWN_FLICKER = "own flicker"
 """Its value for a single video."""
 _MIN_MEMORY_S = 0.02

@@ -24,8 +24,8 @@ from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
+from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
@@ -85,8 +85,8 @@ class Session:
             self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
         self._device = _choose_device(settings.device, settings.agreed)
-        as_two = upgrade.began_as_two_videos(journal.resolved)
-        self._own_flicker = has_own_flicker(settings, source) and not as_two
+        # A run that began with an engine reads its source as two videos.
+        self._own_flicker = has_own_flicker(settings, source) and "engine" not in journal.resolved
         self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
         with frame_memory(), ExitStack() as stack:
             self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
@@ -96,7 +96,7 @@ class Session:
             layer_alone, self._notes = _keyframe_alpha(settings, output)
             opening = open_prestylized(settings, self._reader, output, self._notes)
             prestylized = None if self._own_flicker else stack.enter_context(opening)
-            if prestylized and not upgrade.began_at_source_size(journal.resolved):
+            if prestylized and journal.allows("output_size"):
                 settings = prestylized.keep_size(settings)
             self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
             self._reader.size = self._format.resized
@@ -221,8 +221,7 @@ class Session:
         cache: ModelCache,
     ) -> Request:
         format = self._format
-        earlier = self._journal.resolved
-        needs_rgb = format.needs_rgb or (format.is_converted and upgrade.began_in_rgb(earlier))
+        needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
         return Request(
             still_settings(self._settings) if format.is_still else self._settings,
             (format.info.height, format.info.width),
@@ -239,9 +238,9 @@ class Session:
             layer_alone=format.layer_alone,
             pixel_aspect=float(format.info.sample_aspect),
             outcomes=self._outcomes,
-            first_models=earlier.get("models"),
+            first_models=self._journal.resolved.get("models"),
             still=format.is_still,
-            colour_memory=not upgrade.began_without_colour_memory(earlier),
+            colour_memory=self._journal.allows(COLOUR_MEMORY),
             own_flicker=self._own_flicker,
             work_folder=None if is_standard_output(output) else self._journal.folder,
             job_folder=self._journal.job_folder or (self._journal.folder if self._settings.resume else None),
@@ -251,7 +250,7 @@ class Session:
         info = self._format.info
         resolved = {**self._chain.resolved, "decoder": self._reader.decoder, "encoder": self.writer.encoder}
         if self._format.is_converted and self._chain.stored:
-            resolved[upgrade.CONVERTED_TO] = "yuv420p"
+            resolved["converted_to"] = "yuv420p"
         if info.color.tone_map != "standard":
             resolved["tone_map"] = info.color.tone_map
         if order := self._journal.resolved.get("order", self._reader.info.order):

@@ -127,7 +127,9 @@ def test_a_job_that_another_run_has_locked_is_skipped(
     assert not _lock(jobs[0]).exists()
 
 
-def test_a_damaged_record_counts_as_none(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_damaged_record_fails_its_job_until_it_is_overwritten(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     fake_engine(monkeypatch)
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.mp4").write_text("a")
@@ -138,7 +140,10 @@ def test_a_damaged_record_counts_as_none(tmp_path: Path, monkeypatch: pytest.Mon
     for text in ("", "{", "[" * 100_000, '{"done": 3}', '{"what": 1}'):
         record.write_text(text)
         (result,) = run_jobs(jobs)
-        assert result.status == "failed" and "not made by this batch" in result.message
+        assert result.status == "failed" and "is damaged: pass --overwrite" in result.message
+        assert record.read_text() == text
+    (result,) = run_jobs(find_jobs(tmp_path / "in", tmp_path / "out", replace(SETTINGS, overwrite=True)))
+    assert result.status == "done" and json.loads(record.read_text())["done"]
 
 
 def _lock(job: Job) -> Path:

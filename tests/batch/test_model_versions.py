@@ -8,7 +8,7 @@ import pytest
 from scenivid.batch.jobs import Job, pin_model_versions
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.resume.upgrade import model_version_of
+from scenivid.engine.resume.migration import model_version_of
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles import paths
@@ -29,15 +29,15 @@ def fingerprint(tmp_path, monkeypatch):
 
 
 def test_the_same_weights_by_another_name_are_no_difference(fingerprint, tmp_path):
-    assert model_version_of("aozora", fingerprint) == OLD
+    assert model_version_of("aozora", [fingerprint]) == OLD
     again = Fingerprint.of(tmp_path / "in.mp4", StylizeSettings(style=OLD), weights_digest(OLD))
     assert fingerprint.differences(again) == []
 
 
 def test_other_weights_are_their_own_style(fingerprint):
     other = replace(fingerprint, settings={**fingerprint.settings, "network": "0" * 20})
-    assert model_version_of("aozora", other) == "aozora"
-    assert model_version_of("cel", fingerprint) == "cel"
+    assert model_version_of("aozora", [other]) == "aozora"
+    assert model_version_of("cel", [fingerprint]) == "cel"
 
 
 @pytest.mark.parametrize("state", ["done", "begun"])

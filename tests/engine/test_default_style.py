@@ -14,7 +14,6 @@ from scenivid.batch.jobs import Job, pin_model_versions, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.cli.commands import live, stylize
 from scenivid.engine.default_style import resolve_default
-from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.settings import merge_settings
@@ -160,13 +159,6 @@ def test_the_last_note_tells_how_to_keep_what_was_replaced(clip, monkeypatch, op
     stylize.command.main([str(clip), *options.split()], standalone_mode=False)
     said = " ".join(call.args[0] for call in say.call_args_list)
     assert hint in said and said.count("To keep") == bool(hint)
-
-
-@pytest.mark.parametrize(("began_at", "side"), [("1280x720", 720), ("960x540", "auto")])
-def test_a_stopped_run_with_a_sky_keeps_its_inference_size(clip, tmp_path, began_at, side):
-    settings = StylizeSettings("scene", sky="day")
-    journal = Journal(tmp_path, fingerprint_of(clip, settings), resolved={"inference_size": began_at})
-    assert journal.pin(settings).inference_size == side
 
 
 def test_without_openvino_the_default_has_no_layers_and_says_so(monkeypatch):

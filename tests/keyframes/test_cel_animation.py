@@ -9,7 +9,7 @@ from keyframes.puppets import COAT, EAR, INK, Animation, Puppet, draw_source, pa
 from paintings import repainted
 
 import scenivid
-from scenivid.engine.resume.upgrade import adopt_settings
+from scenivid.engine.resume.migration import adopt_settings
 from scenivid.engine.run import fingerprint_of
 from scenivid.errors import ConfigError
 from scenivid.keyframes.suggest import suggest

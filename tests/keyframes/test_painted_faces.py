@@ -11,7 +11,7 @@ from paintings import sequence
 from PIL import Image
 
 from scenivid import StylizeSettings
-from scenivid.engine.resume.upgrade import adopt_settings
+from scenivid.engine.resume.migration import adopt_settings
 from scenivid.engine.run import fingerprint_of
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.keyframe_rendering.renderer import KeyframeRenderer

@@ -9,7 +9,7 @@ import pytest
 
 from scenivid import StylizeSettings, frames
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
-from scenivid.engine.resume.upgrade import model_version_of, upgrade_fingerprint
+from scenivid.engine.resume.migration import migrate_fingerprint, model_version_of
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_lut import apply_to_planes, bake_lut, pack_lut
 from scenivid.styles.legacy.grade import Grade
@@ -108,7 +108,8 @@ def test_skies_brighten_and_foliage_is_cool_in_the_shade(graded):
 )
 def test_model_version_5_is_the_released_file(style, digest):
     """Interrupted runs find their model by this digest."""
-    assert model_version_of(style, Fingerprint("", "", {"network": digest})) == f"{style}-5"
+    stored = migrate_fingerprint(vars(Fingerprint("", "", {"network": digest})))
+    assert model_version_of(style, [stored]) == f"{style}-5"
     assert isinstance(PyramidParams(**card_of(f"{style}-5").params).look, Grade)
 
 
@@ -139,7 +140,7 @@ def test_a_built_in_model_keeps_its_digest_and_its_card_states_its_lineage(style
     text = find(style).with_suffix(".md").read_text(encoding="utf-8").replace("`", "")
     count = sum(math.prod(shape) for shape in PyramidParams(**card.params).shapes().values())
     stored, current = (Fingerprint("", "", {"network": one}) for one in (digest, weights_digest(style)))
-    assert not upgrade_fingerprint(stored, current).differences(current)
+    assert not migrate_fingerprint(vars(stored)).differences(current)
     assert card.recipe in text and f"{count:,} parameters" in card.notes
     figures = {name: value for name, value in card.figures.items() if value is not None}
     assert figures.pop("E_warp method").endswith(" docs/benchmarks.md")

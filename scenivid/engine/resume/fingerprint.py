@@ -4,21 +4,25 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from scenivid.engine.settings import StylizeSettings, field_values
+from scenivid.errors import ScenividError
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
+from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.open import probe
 from scenivid.video.patterns import is_pattern, match_pattern
+from scenivid.video.reading.settings import ReadSettings
 
-DRAWING_VERSION = 13
-"""Raise this when a feature's drawing or saved state changes, and enter the feature in `resume.upgrade`."""
+DRAWING_VERSION = 14
+"""Raise this when a feature's drawing or saved state changes, and enter the feature in `migration`."""
 _IGNORED_SETTINGS = frozenset(
     (
         "agreed",
@@ -61,6 +65,8 @@ class Fingerprint:
     content: str = ""
     """Digest of the source's bytes; empty unless `with_content` has added it."""
     drawing: int = DRAWING_VERSION
+    equivalents: Mapping[str, Sequence[Any]] = field(default_factory=dict)
+    """For some settings, other values that this output satisfies as well."""
 
     @classmethod
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
@@ -89,23 +95,35 @@ class Fingerprint:
         """
         return replace(self, content=_content_digest(source.absolute(), self.state))
 
+    def has_weights(self, digest: str | None) -> bool:
+        """Whether the output was made with this model. A caller's own may be recorded by its class alone."""
+        return self.settings.get("network") in (digest, digest and digest.partition(" ")[0])
+
     def differences(self, current: Fingerprint, ignored: Iterable[str] = ()) -> list[str]:
-        """Describe each change for the user. Renaming the source or the style doesn't count as one."""
+        """Describe each change that affects the output. Renaming the source or the style doesn't."""
         changes = []
-        weights = self.settings.get("network")
-        renamed = {"style"} if weights is not None and weights == current.settings.get("network") else set()
         if self.state != current.state and not (self.content and self.content == current.content):
             same = self.source == current.source
             changes.append("the source has changed" if same else f"it was made from {self.source}")
-        unstyled = field_values(StylizeSettings("none"))  # for options that an earlier release didn't have
+        names = (self.settings.keys() | current.settings.keys()) - set(ignored)
+        if (weights := current.settings.get("network")) and self.has_weights(weights):
+            names -= {"style", "network"}
+        unstyled = field_values(StylizeSettings("none"))  # for options that were added after the output
         defaults = {name: _stored_value(value) for name, value in unstyled.items()}
-        for name in sorted((self.settings.keys() | current.settings.keys()) - renamed - set(ignored)):
+        for name in sorted(names):
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
-            if name == "network" and before != after and " " in str(after):  # it has no weights file
+            if after in (before, *self.equivalents.get(name, ())) or _is_unused(name, self, current):
+                continue
+            if name == "network" and " " in str(after):  # it has no weights file
                 changes.append("the model, its version or its card has changed")
-            elif before != after:
+            else:
                 changes.append(_CHANGE_MESSAGES.get(name) or describe_change(name, before, after))
         return changes
+
+
+def known_orders(recorded: str | None) -> tuple[str, ...]:
+    """The `ReadSettings.known_orders` for a recorded order of images, which may be "time or name"."""
+    return tuple(recorded.split(" or ")) if recorded else ()
 
 
 def describe_change(name: str, before: object, after: object) -> str:
@@ -148,6 +166,63 @@ def stat_digest(path: Path) -> str:
         stat = entry.stat()
         digest.update(os.fsencode(f"{entry.name} {stat.st_size} {stat.st_mtime_ns}\n"))
     return digest.hexdigest()[:20]
+
+
+def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
+    """Whether a setting had no effect on a recorded run, so that its current value is no change."""
+    before = previous.settings
+    has_only_source = not (before.get("painted_film") or before.get("mask"))
+    match name:
+        case "face_recognition":
+            return not before.get("faces") or not _has_face_embedding()
+        case "character" | "keep_face":
+            return not before.get("faces")
+        case "sky_seed" | "sky_drift" | "sky_detect":
+            return not before.get("sky")
+        case "line_width" | "auto_exposure" | "layers":
+            return not before.get("faces") and _lacks_flats(current)
+        case "tone_map":
+            return has_only_source and _is_sdr(Path(current.source))
+        case "hdr":
+            return _is_sdr(Path(current.source))
+        case "order":
+            return has_only_source and _has_same_order(previous, current)
+        case "strip_location":  # a stopped run removes it at its end, and a batch reports it
+            return bool(current.settings.get(name, True))
+    return False
+
+
+def _has_face_embedding() -> bool:
+    from scenivid.weights.extras import EMBEDDING_GRAPH
+    from scenivid.weights.wheel import FACES, find_extras  # slow to import
+
+    return bool(find_extras(FACES, [EMBEDDING_GRAPH.name]))
+
+
+def _has_same_order(previous: Fingerprint, current: Fingerprint) -> bool:
+    """Whether both runs put the images of their source in the same order."""
+    orders = (known_orders(run.settings.get("order")) for run in (previous, current))
+    try:
+        before, now = (probe(current.source, ReadSettings(known_orders=order)).names for order in orders)
+    except ScenividError:  # the run reports it
+        return False
+    return before == now
+
+
+def _is_sdr(source: Path) -> bool:
+    try:
+        return not is_pipe(source) and not probe(source).color.hdr
+    except ScenividError:  # the run reports it
+        return False
+
+
+def _lacks_flats(run: Fingerprint) -> bool:
+    """Whether the run uses its style's own model, and that is known to have no flats."""
+    style = str(run.settings.get("style"))
+    try:
+        return run.has_weights(weights_digest(style)) and card_of(style).flats == 0
+    except ScenividError:
+        return False
 
 
 def _sequence_files(path: Path) -> list[os.DirEntry[str]]:

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
-from scenivid.engine.resume import upgrade
-from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, describe_change
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, describe_change, known_orders
+from scenivid.engine.resume.migration import migrate_journal, migrate_states
 from scenivid.engine.resume.model_files import describe_model_changes
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -27,8 +27,8 @@ worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % large
 _MIN_SEGMENT_FRAMES = 48
 _MAX_SEGMENT_FRAMES = 600
 _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
-_VERSION = 3
-"""Version of the journal format. All releases wrote at least version 3."""
+_VERSION = 4
+"""Version of the journal format."""
 
 
 @dataclass(frozen=True)
@@ -92,14 +92,16 @@ class Journal:
             pinned["interpolate"] = "auto"
         if self.resolved and settings.tone_map == "auto":
             pinned["tone_map"] = self.resolved.get("tone_map", "standard")
-        if settings.inference_size == "auto" and settings.layers == "on" and settings.effects.sky:
-            pinned["inference_size"] = upgrade.kept_inference_size(self.resolved)
         return replace(settings, **pinned)
 
     def keep_order(self, settings: StylizeSettings) -> StylizeSettings:
         """Return settings that read image sequences in the order in which the output was started."""
-        look = replace(settings.look, known_orders=upgrade.kept_orders(self.resolved))
+        look = replace(settings.look, known_orders=known_orders(self.resolved.get("order")))
         return replace(settings, look=look)
+
+    def allows(self, choice: str) -> bool:
+        """Whether the run may add a key to `resolved`; a resumed one only if it began with that key."""
+        return not self.resolved or choice in self.resolved
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:
         """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""
@@ -121,8 +123,7 @@ class Journal:
 
     def load_states(self) -> States:
         """Load the state of the stages at the boundary; raise `CheckpointError` if its file is damaged."""
-        states: States = () if self.boundary is None else load_states(self._states_file(self.frames))
-        return upgrade.upgrade_states(states)
+        return () if self.boundary is None else migrate_states(load_states(self._states_file(self.frames)))
 
     def add(self, segment: Segment, boundary: Boundary, states: States) -> None:
         """Record a finished segment, the boundary at which it ends, and the state of the stages there.
@@ -178,10 +179,10 @@ def load_journal(folder: Path) -> Journal | None:
             raise ConfigError(
                 f"{folder} holds a stopped run of a newer scenivid: update scenivid, or choose another output"
             )
-        values = upgrade.upgrade_journal(values)
+        values = migrate_journal(values)
         segments = [Segment(**segment) for segment in values["pieces"]]
         boundary = Boundary(**values["at"]) if values["at"] else None
-        return Journal(folder, Fingerprint(**values["made"]), segments, values["settled"], boundary)
+        return Journal(folder, values["made"], segments, values["settled"], boundary)
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as exc:
@@ -197,11 +198,10 @@ def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
     """
     if (journal := load_journal(folder)) is None:
         return None
-    previous = upgrade.upgrade_fingerprint(journal.fingerprint, fingerprint)
     applied_at_end = ["audio"]
     if all(segment.sha256 for segment in journal.segments):  # unlike image files, they hold no metadata
         applied_at_end.append("strip_location")
-    if changes := previous.differences(fingerprint, ignored=applied_at_end):
+    if changes := journal.fingerprint.differences(fingerprint, ignored=applied_at_end):
         raise _cannot_resume(*changes)
     for segment in journal.segments:
         if segment.sha256:  # report damage now, not after the rest has been stylized

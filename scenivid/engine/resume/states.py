@@ -33,7 +33,6 @@ _RENAMED_CLASSES = {
     "Carry": "TextureState",
     "Layout": "SkyLayout",
     "Memory": "DeflickerState",
-    "Pen": "StrokeField",
     "Pose": "CameraPose",
     "Shot": "SkyState",
     "Watched": "GuardState",

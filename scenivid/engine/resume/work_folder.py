@@ -16,9 +16,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from scenivid.engine.default_style import resolve_default
-from scenivid.engine.resume import upgrade
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import JOURNAL_FILE, Journal, load_journal, read_journal
+from scenivid.engine.resume.migration import adopt_settings, find_outdated_feature
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
@@ -102,7 +102,7 @@ def settings_for_resume(
     """Resolve the default style; a run that continues a stopped one keeps the defaults that it began with."""
     previous = interrupted_fingerprint(target) if settings.resume else None
     if previous is not None:
-        settings = upgrade.adopt_settings(previous, settings)
+        settings = adopt_settings(previous, settings)
     return resolve_default(settings, stylizer)
 
 
@@ -156,7 +156,7 @@ def _keep_one_run(target: Path) -> None:
 def _is_outdated(target: Path, current: Fingerprint, stylizer: Stylizer | None) -> bool:
     """Whether the finished segments must be rendered again; if so, a warning says why."""
     previous = interrupted_fingerprint(target)
-    if previous is None or not (feature := upgrade.find_outdated_feature(previous, current, stylizer)):
+    if previous is None or not (feature := find_outdated_feature(previous, current, stylizer)):
         return False
     _log.warning(
         "%s was started by an earlier release, which %s differently: "

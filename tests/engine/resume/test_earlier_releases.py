@@ -9,11 +9,11 @@ import pytest
 from PIL import Image
 
 from scenivid.batch.jobs import Job, run_jobs
-from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
+from scenivid.batch.records import RECORDS_FOLDER, JobRecord, read_record, record_path, write_record
 from scenivid.engine.resolved_style import STYLE_OPTIONS
-from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, known_orders, weights_digest
 from scenivid.engine.resume.journal import Journal
-from scenivid.engine.resume.upgrade import upgrade_fingerprint, upgrade_states
+from scenivid.engine.resume.migration import migrate_fingerprint, migrate_journal, migrate_states
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume, work_folder
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.settings import StylizeSettings
@@ -49,14 +49,14 @@ def _continues(folder, settings):
 
 
 def test_a_run_with_a_learnt_network_starts_again_and_says_so(tmp_path, caplog):
-    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.safetensors", f"{DIGEST}.npz"))
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.safetensors", f"{DIGEST}.npz"), drawing=1)
     assert not _continues(tmp_path, _settings(tmp_path, f"{'f' * 24}.v8.npz"))
     assert "rendering again from the start" in caplog.text
 
 
 @pytest.mark.parametrize("evicted", [False, True])
 def test_a_run_continues_with_its_cache_file_while_that_is_there(tmp_path, caplog, evicted):
-    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.npz"))
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.npz"), drawing=1)
     if evicted:
         (tmp_path / f"{DIGEST}.npz").unlink()
     assert _continues(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.npz")) != evicted
@@ -65,7 +65,7 @@ def test_a_run_continues_with_its_cache_file_while_that_is_there(tmp_path, caplo
 
 def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
     begun = _settings(tmp_path, f"{DIGEST}.npz")
-    _stop(tmp_path, begun)
+    _stop(tmp_path, begun, drawing=1)
     for other in (_settings(tmp_path, f"{'f' * 24}.v8.npz"), replace(begun, style="cel", carried=None)):
         with pytest.raises(ConfigError, match="resumed"):
             _continues(tmp_path, other)
@@ -86,12 +86,14 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 13),
-        ({"style": "anime"}, 13),
-        ({"faces": "anime"}, 13),
-        ({"style": "anime", "faces": "keep"}, 13),
-        ({"style": "anime", "sky": "keep"}, 13),
-        ({"style": "anime", "faces": "keep", "sky": "keep"}, 13),
+        ({"style": "ink"}, 14),
+        ({"style": "scene"}, 14),
+        ({"captions": "keep"}, 1),
+        ({"style": "anime"}, 14),
+        ({"faces": "anime"}, 14),
+        ({"style": "anime", "faces": "keep"}, 14),
+        ({"style": "anime", "sky": "keep"}, 14),
+        ({"style": "anime", "faces": "keep", "sky": "keep"}, 14),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 13),
         ({"glow": 0.5}, 1),
@@ -117,7 +119,7 @@ def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, th
 @pytest.mark.parametrize(("aspect", "drawing", "continues"), [(1, 2, True), (2, 2, False), (2, 3, True)])
 def test_textures_begin_again_only_if_they_were_squeezed(tmp_path, monkeypatch, aspect, drawing, continues):
     video = SimpleNamespace(sample_aspect=aspect)
-    monkeypatch.setattr("scenivid.engine.resume.upgrade.probe", lambda _: video)
+    monkeypatch.setattr("scenivid.engine.resume.migration.probe", lambda _: video)
     settings = StylizeSettings("watercolor", resume=True)
     _stop_in_release(tmp_path, settings, drawing)
     assert _continues(tmp_path, settings) == continues
@@ -232,7 +234,7 @@ def test_a_batch_of_release_1_8_is_done_unless_a_new_option_changes_it(clip, sty
 )
 @pytest.mark.parametrize("style", ["cel", "ink", "anime"])
 def test_only_a_setting_that_was_used_makes_a_result_stale(clip, style, options, users, monkeypatch):
-    monkeypatch.setattr("scenivid.engine.resume.upgrade._has_face_embedding", lambda: True)
+    monkeypatch.setattr("scenivid.engine.resume.fingerprint._has_face_embedding", lambda: True)
     status = _repeat_batch(clip, StylizeSettings(style), StylizeSettings(style, **options))
     assert status == ("failed" if style in users.split() else "skipped")
 
@@ -279,7 +281,7 @@ def test_a_given_default_has_the_fingerprint_of_the_default_only_if_its_effects_
 def test_results_from_before_the_quality_option_are_no_drafts(quality):
     now = Fingerprint("a", "b", {"quality": quality})
     for stored, satisfies in ({}, ("best", "standard")), ({"quality": "standard"}, ("standard",)):
-        changes = upgrade_fingerprint(Fingerprint("a", "b", stored), now).differences(now)
+        changes = migrate_fingerprint(vars(Fingerprint("a", "b", stored))).differences(now)
         assert bool(changes) == (quality not in satisfies)
 
 
@@ -287,7 +289,7 @@ def test_results_from_before_the_quality_option_are_no_drafts(quality):
 def test_states_get_current_stage_names_and_a_palette_gets_arrays():
     ones = torch.ones(3)
     tones = ToneMap(*[ones] * len(fields(ToneMap)))
-    ((name, state),) = upgrade_states((("translate", PaletteState(ones, tones, ones, tones, None)),))
+    ((name, state),) = migrate_states((("translate", PaletteState(ones, tones, ones, tones, None)),))
     assert name == "stylize" and state.inner is ones
     assert all(isinstance(value, np.ndarray) for value in (state.cube, *vars(state.goal).values()))
 
@@ -304,8 +306,8 @@ def test_states_get_current_stage_names_and_a_palette_gets_arrays():
     ],
 )
 def test_a_state_gets_the_current_layout_and_then_keeps_it(stored, current):
-    assert upgrade_states((stored,)) == (current,)
-    assert upgrade_states((current,)) == (current,)
+    assert migrate_states((stored,)) == (current,)
+    assert migrate_states((current,)) == (current,)
 
 
 @pytest.mark.parametrize("evicted", [False, True])
@@ -321,7 +323,7 @@ def test_an_earlier_painted_run_continues_with_its_index_or_begins_again(tmp_pat
 @pytest.mark.parametrize("history", [{"luma": 2}, (False, {"luma": 2})])
 def test_a_run_that_reused_tiles_keeps_its_history_and_its_weights(history):
     stored = ("select", {"age": 1}), ("deflicker", history)
-    assert upgrade_states(stored) == (("deflicker", (False, {"age": 1, "luma": 2})),)
+    assert migrate_states(stored) == (("deflicker", (False, {"age": 1, "luma": 2})),)
 
 
 def test_a_draft_that_began_with_interpolation_continues_with_it(tmp_path):
@@ -337,7 +339,7 @@ def test_a_stopped_run_continues_with_another_audio_mode(tmp_path):
 def _changes(stored, current):
     """How the current settings differ from those that release 1.3 has stored."""
     now = Fingerprint("in.mp4", "state", current)
-    return upgrade_fingerprint(replace(now, settings=stored, drawing=6), now).differences(now)
+    return migrate_fingerprint(vars(replace(now, settings=stored, drawing=6))).differences(now)
 
 
 @pytest.mark.parametrize("audio", ["auto", "copy"])
@@ -349,7 +351,7 @@ def test_results_from_before_the_audio_option_stay_finished(audio):
 @pytest.mark.parametrize("is_hdr", [False, True])
 def test_a_recorded_hdr_keep_counts_only_for_an_hdr_source(monkeypatch, is_hdr):
     info = SimpleNamespace(color=SimpleNamespace(hdr=is_hdr))
-    monkeypatch.setattr("scenivid.engine.resume.upgrade.probe", lambda _: info)
+    monkeypatch.setattr("scenivid.engine.resume.fingerprint.probe", lambda _: info)
     assert _changes({"hdr": "keep"}, {"hdr": "sdr"}) == ["hdr was keep, is now sdr"] * is_hdr
 
 
@@ -366,3 +368,24 @@ def test_a_recorded_hdr_keep_counts_only_for_an_hdr_source(monkeypatch, is_hdr):
 )
 def test_a_recorded_default_counts_only_if_it_had_an_effect(name, value, others, counts):
     assert bool(_changes({name: value, **others}, {name: None, **others})) == counts
+
+
+@pytest.mark.parametrize(
+    ("drawing", "stored", "orders"),
+    [(10, None, ("name",)), (11, None, ("time", "name")), (13, "as in 1.8", ("time", "name"))],
+)
+def test_a_stopped_run_reads_its_images_as_its_release_did(drawing, stored, orders):
+    made = vars(Fingerprint("a", "b", {"order": "auto"} if stored else {}, drawing=drawing))
+    values = migrate_journal({"made": made, "settled": {"paint": "96x54", "order": stored}})
+    assert known_orders(values["settled"]["order"]) == orders
+    assert values["settled"]["inference_size"] == "96x54"
+
+
+def test_a_migrated_record_stays_valid_when_it_is_written_again(tmp_path):
+    path = tmp_path / "record.json"
+    done = {"source": "a", "state": "b", "settings": {"paint": 360, "start": "0"}}
+    path.write_text(json.dumps({"done": done, "begun": None}))
+    migrated = read_record(path)
+    write_record(path, migrated)
+    assert read_record(path) == migrated
+    assert not migrated.done.differences(Fingerprint("a", "b", {"inference_size": 360}))
