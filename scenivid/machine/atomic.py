@@ -12,10 +12,12 @@ import shutil
 import time
 from collections.abc import Iterator
 from pathlib import Path
-
-from av.error import FFmpegError
+from typing import TYPE_CHECKING
 
 from scenivid.errors import OutputError
+
+if TYPE_CHECKING:
+    from av.error import FFmpegError
 
 _DISK_FULL = {errno.ENOSPC, errno.EDQUOT}
 _MAX_PATH = 259 if os.name == "nt" else 32_767
@@ -29,6 +31,8 @@ _unfinished: dict[Path, int] = {}
 @contextlib.contextmanager
 def output_errors(output: Path) -> Iterator[None]:
     """Translate OS and FFmpeg errors raised while writing `output` into an OutputError."""
+    from av.error import FFmpegError  # slow to import
+
     try:
         yield
     except (OSError, FFmpegError) as exc:
