@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import importlib
 import inspect
-import re
 import subprocess
 import sys
 import typing
@@ -87,12 +87,45 @@ def test_the_whole_error_tree_is_public() -> None:
 
 
 def test_all_is_what_dir_shows() -> None:
-    assert dir(scenivid) == sorted(scenivid.__all__) == sorted(scenivid._HOME)
+    assert dir(scenivid) == sorted(scenivid.__all__)
 
 
-def test_type_checkers_see_the_same_names() -> None:
-    imports = re.findall(r"from (\S+) import (\w+) as \2", inspect.getsource(scenivid))
-    assert set(imports) == {(module, name) for module, names in scenivid._PUBLIC.items() for name in names}
+MODULES_OF_THE_MANUAL = {
+    "scenivid.engine.run": "stylize Report",
+    "scenivid.engine.prestylized.deflicker": "deflicker_video",
+    "scenivid.keyframes.prepare": "keyframe_settings",
+    "scenivid.keyframes.sheets.export": "save_sheets",
+    "scenivid.keyframes.review": "locate_keyframes",
+    "scenivid.engine.settings": "StylizeSettings",
+    "scenivid.engine.stream": "frames StyledFrame FrameStylizer",
+    "scenivid.batch.jobs": "find_jobs run_jobs",
+    "scenivid.style_tools.sheet": "sheet SheetSettings",
+    "scenivid.styles.zoo": "load_style entries",
+    "scenivid.styles.interface": "Stylizer",
+    "scenivid.styles.onnx.options": "OnnxOptions",
+    "scenivid.styles.card": "ModelCard",
+    "scenivid.styles.checkpoint": "load_checkpoint save_checkpoint",
+    "scenivid.video.open": "open_video probe",
+    "scenivid.video.info": "VideoInfo",
+    "scenivid.video.side_data": "SideData",
+    "scenivid.video.reading.settings": "ReadSettings",
+    "scenivid.pixels": "Clip",
+    "scenivid.video.writing.writer": "open_writer WriterSettings",
+    "scenivid.stages.deflicker.tensors": "deflicker DeflickerState",
+    "scenivid.motion.estimators": "open_estimator",
+    "scenivid.motion.consistency": "estimate_motion Motion",
+    "scenivid.evaluation.flicker": "evaluate_flicker FlickerSettings",
+    "scenivid.evaluation.images": "evaluate_images ImagesSettings",
+}
+"""The paths that the reference of 1.10.0 showed, which programs may import from."""
+
+
+@pytest.mark.parametrize(("path", "names"), MODULES_OF_THE_MANUAL.items())
+def test_a_published_module_path_is_a_real_module(path: str, names: str) -> None:
+    module = importlib.import_module(path)
+    assert Path(module.__file__) == Path(scenivid.__file__).parents[1] / f"{path.replace('.', '/')}.py"
+    for name in names.split():
+        assert getattr(module, name) is getattr(scenivid, name)
 
 
 def test_an_unknown_name_is_an_attribute_error() -> None:

@@ -64,6 +64,7 @@ def entries(plugins: bool = True) -> list[StyleEntry]:
     Args:
         plugins: whether to list plug-ins, which imports their packages.
     """
+    check_flags(plugins=plugins)
     models = _models()
     by_name = {name: entry for name, entry in models.items() if entry.place != "published"}
     for name, file in paths.style_files().items():
