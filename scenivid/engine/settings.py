@@ -174,7 +174,8 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
         ConfigError: a value is invalid.
     """
-    if not isinstance(settings, StylizeSettings | None):
+    given: object = settings
+    if not isinstance(given, StylizeSettings | None):
         advice = 'name a style as style="anime"'
         raise ArgumentTypeError(f"settings must be StylizeSettings, got {describe_value(settings)}; {advice}")
     known = [item.name for item in fields(settings or StylizeSettings)]

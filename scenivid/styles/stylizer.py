@@ -17,8 +17,8 @@ from scenivid.errors import ConfigError
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
-from scenivid.machine.lazy import optional_import
 from scenivid.machine.openvino_import import Inference, core, cpu_settings, import_openvino
+from scenivid.perception.segmenter import require_openvino
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE, MIN_MODEL_STRENGTH, ModelCard
 from scenivid.styles.families import family_of
@@ -107,8 +107,8 @@ def convert_to_openvino(
     network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
 ) -> Callable[[Tensor], Tensor]:
     """Convert a module to a thread-safe function from [1, 3, H, W] of one size to float32 [1, C, H, W]."""
-    with optional_import("--engine openvino", "openvino"):
-        openvino = import_openvino()
+    require_openvino("--engine openvino")
+    openvino = import_openvino()
     module = copy.deepcopy(network).float().eval()
     with warnings.catch_warnings(), torch.inference_mode():
         warnings.simplefilter("ignore")  # the tracer warns about values that it treats as constants

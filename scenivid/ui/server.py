@@ -11,7 +11,6 @@ from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.machine.addresses import LOOPBACK_HOSTS, local_url
-from scenivid.machine.lazy import optional_import
 from scenivid.machine.paths import state_dir
 from scenivid.ui.service import UiService, open_service
 from scenivid.ui.sources import resolve_folders
@@ -58,18 +57,14 @@ class ServerSettings:
 
 
 def build_app(service: UiService, settings: ServerSettings) -> Any:
-    """Build the ASGI application.
+    """Build the ASGI application."""
+    from fastapi import FastAPI
+    from starlette.responses import FileResponse
+    from starlette.staticfiles import StaticFiles
 
-    Raises:
-        DependencyError: fastapi isn't installed.
-    """
-    with optional_import("the web UI", "ui"):
-        from fastapi import FastAPI
-        from starlette.responses import FileResponse
-        from starlette.staticfiles import StaticFiles
+    from scenivid.ui.access import AccessControl, address_key, cookie_suffix
+    from scenivid.ui.api import add_api
 
-        from scenivid.ui.access import AccessControl, address_key, cookie_suffix
-        from scenivid.ui.api import add_api
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
@@ -92,13 +87,12 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     """Serve until the process is interrupted; `ready` is called with the URL once it accepts connections.
 
     Raises:
-        DependencyError: uvicorn or fastapi isn't installed.
         ConfigError: the port is taken, or another server uses this home folder.
         InputError: a folder doesn't exist.
     """
-    with optional_import("the web UI", "ui"):
-        from scenivid.machine.serving import http_server, listen, run_until_interrupted
-        from scenivid.ui.access import publish_address
+    from scenivid.machine.serving import http_server, listen, run_until_interrupted
+    from scenivid.ui.access import publish_address
+
     home = settings.home or state_dir() / "ui"
     folders = resolve_folders(settings.folders)
     with (

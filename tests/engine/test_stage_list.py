@@ -52,7 +52,7 @@ def test_each_schedule_gives_the_same_frames_on_many_cores(options, monkeypatch)
 
 
 def test_bench_names_the_stage_that_limits_the_machine():
-    timings = [StageTiming("flow", "8x8", 20, 10), StageTiming("translate", "8x8", 80, 5)]
+    timings = [StageTiming("analyse", "8x8", 20, 10), StageTiming("stylize", "8x8", 80, 5)]
     report = BenchReport({"cores": 16}, [], timings, [SimpleNamespace(size="8x8")], None, [])
     assert "analyse limits the speed: 10.0 of 16 cores" in report.describe_limit()
     assert (

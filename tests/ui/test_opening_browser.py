@@ -1,27 +1,13 @@
-"""The command: where a package is missing, it says what to install; else it opens the browser."""
+"""The command opens the browser only where somebody can see it."""
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
 
 from scenivid.cli.commands import ui
-from scenivid.errors import DependencyError
-from scenivid.ui.server import ServerSettings, serve
-
-
-@pytest.mark.parametrize("missing", ["uvicorn", "fastapi"])
-def test_a_missing_package_is_named_with_its_extra(
-    missing: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setitem(sys.modules, missing, None)
-    monkeypatch.delitem(sys.modules, "scenivid.machine.serving", raising=False)
-    with pytest.raises(DependencyError, match=r"scenivid\[ui\]"):
-        serve(ServerSettings(home=tmp_path), lambda address: None)
 
 
 @pytest.mark.parametrize(
