@@ -278,8 +278,9 @@ class SettingsFields:
         help="Match people across shots by their faces, which are compared on this computer only; off matches"
              " them by their colours alone.")
     order: str = option("auto", "Input", choices=ORDERS, used_in=LIVE,
-        help="Order of an image sequence: by name, by the time or the counter in the names, or by a counter"
-             " that wraps from 9999 to 0001. If these disagree, auto compares the images.")
+        help="Order of an image sequence: by name, by the time or the counter in the names, by a counter"
+             " that wraps from 9999 to 0001, or by a value with a sign or decimals. If several are plausible,"
+             " auto compares the images.")
     captions: str | None = option(None, "Style", choices=("keep", "stylize"),
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="keep shows burnt-in captions and logos as they were filmed. [default: from the style]")

@@ -19,7 +19,7 @@ from scenivid.video.container import open_container, video_stream
 from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
 from scenivid.video.headers.animation import read_header
-from scenivid.video.image_order import find_wrap, is_time_lapse, read_names
+from scenivid.video.image_order import find_wrap, has_signed_numbers, is_time_lapse, read_names
 from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
@@ -238,6 +238,8 @@ def is_numbered_sequence(names: Sequence[str]) -> bool:
     stems = [Path(name).stem for name in names]
     if len(stems) == 1:
         return stems[0].isdecimal()
+    if has_signed_numbers(names):
+        return True
     matches = [match for stem in stems if (match := _NUMBERED.fullmatch(stem))]
     if len(matches) < len(stems) or len({(match[1], match[3]) for match in matches}) > 1:
         return False

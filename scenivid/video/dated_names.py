@@ -59,8 +59,11 @@ class DatedName:
     """The name with `TIME` in their place."""
     has_clock: bool
     has_seconds: bool
+    has_day: bool
     is_ambiguous: bool = False
     """Whether another spelling, or a 12-hour clock, fits the folder as well, and gives another order."""
+    other_seconds: tuple[float, ...] = ()
+    """Its time in each other spelling that fits the folder as well."""
 
 
 def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
@@ -89,7 +92,13 @@ def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
     hours = {one.seconds % _DAY_S // _HOUR_S for one in dates.values()}
     may_have_12_hours = (min(hours), max(hours)) == (1, 12)
     if may_have_12_hours or any(in_order(other) != in_order(dates) for other in others):
-        return {stem: replace(one, is_ambiguous=True) for stem, one in dates.items()}
+        spellings = [other for other in others if other.keys() == dates.keys()]
+        return {
+            stem: replace(
+                one, is_ambiguous=True, other_seconds=tuple(each[stem].seconds for each in spellings)
+            )
+            for stem, one in dates.items()
+        }
     return dates
 
 
@@ -164,5 +173,5 @@ def _read_date(match: re.Match[str] | None) -> DatedName | None:
         time = datetime(year, month_number, int(fields.get("day", 1)), hour, minute, second)
         seconds = (time - datetime(2000, 1, 1)).total_seconds() + float("0." + fields.get("fraction", "0"))
         rest = match.string[: match.start()] + TIME + match.string[match.end() :]
-        return DatedName(seconds, rest, "hour" in fields, "second" in fields)
+        return DatedName(seconds, rest, "hour" in fields, "second" in fields, "day" in fields)
     return None

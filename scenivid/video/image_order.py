@@ -1,7 +1,7 @@
 """The orders in which the file names of images can be read.
 
-Names alone can't say which reading is right, so `reading.images.likeness` compares the images where readings
-disagree. If those don't decide either, a running number does, or else a time, or else the whole name.
+Where the names make several readings plausible, `reading.images.likeness` compares the images.
+If those don't decide either, a running number does, or else a time, or else the whole name.
 """
 
 from __future__ import annotations
@@ -18,19 +18,27 @@ from typing import TypeVar
 import numpy as np
 
 from scenivid.video.dated_names import MAX_NUMBER_STEP, TIME, DatedName, read_dates
+from scenivid.video.signed_numbers import read_signed_numbers
 
 T = TypeVar("T")
 
 DEFAULT_READING = "default"
-"""Stands for the reading that the names alone suggest."""
+"""Stands for the running number, or else the time, or else the whole name."""
+UNSIGNED = "unsigned"
+"""Stands for the plausible readings other than "value"."""
 _DESCRIPTIONS = {
     "name": "their names",
     "time": "the times in their names",
     "counter": "their running number",
     "wrapped": "their running number, which wraps around",
+    "value": "the value of their number, with its sign and decimals",
 }
 _MIN_WRAP_RATIO = 20
 """A counter may wrap if its largest gap is this many times its step past 9999. Lost frames leave less."""
+_MIN_WRAP_DIGITS = 3
+"""No camera has a shorter counter, but many a looping clip has."""
+_MAX_DELETED = 1000
+"""A gap up to this size may be deleted frames, if more frames are left than it would hold."""
 _MOST = 0.75
 """The share of the names that must follow a scheme. The others were repeated, or follow a lost image."""
 _DIGITS = re.compile(r"([0-9]+)")
@@ -80,13 +88,15 @@ class Readings:
     """The orders that some file names allow."""
 
     orders: Mapping[str, list[str]]
-    """The names for each value of `--order` that applies to them. The first is the default."""
+    """The names for each value of `--order` that applies to them, beginning with `DEFAULT_READING`."""
+    plausible: Sequence[str]
+    """The readings among which the images may choose, the likeliest first."""
     is_ambiguous: bool
     """Whether they may mean yet another order, such as that of a 12-hour clock or of two cameras."""
 
     @property
     def default(self) -> str:
-        return next(iter(self.orders))
+        return self.plausible[0]
 
     @property
     def is_disputed(self) -> bool:
@@ -110,20 +120,30 @@ def list_readings(names: Sequence[str]) -> Readings:
     usual = max(group_by(images, lambda image: image.text), key=len)
     has_times = _has_times(images)
     running = find_running_number(usual)
+    counter = _find_counter(usual) if running is None else running
     orders = {}
     if any(image.date for image in images):
         orders["time"] = sorted(images, key=_time_key)
     orders["name"] = images
     if running is not None:
         orders |= _read_counter(sorted(images, key=_number_key) if has_times else images, running)
-    elif (last := _find_counter(usual)) is not None:
-        orders |= _read_counter(sorted(images, key=lambda image: image.numbers[last : last + 1]), last)
+    elif counter is not None:
+        orders |= _read_counter(
+            sorted(images, key=lambda image: image.numbers[counter : counter + 1]), counter
+        )
     varying = [column for column in _columns(usual) if len({*column}) > 1]
     if running is not None or (not has_times and len(usual) == len(images) and _counts_last(varying)):
         orders = {"counter": orders["counter"]} | orders
     has_doubtful_time = running is None and any(image.date and image.date.is_ambiguous for image in images)
     named = {reading: [image.name for image in order] for reading, order in orders.items()}
-    return Readings(named, has_doubtful_time or len(varying) > 1)
+    may_wrap = counter is not None and _may_wrap([image.numbers[counter] for image in usual])
+    plausible = _list_plausible(orders, may_wrap, trusts_counter=running is not None or has_doubtful_time)
+    is_ambiguous = has_doubtful_time or len(varying) > 1
+    if not has_times and (signed := read_signed_numbers(names)) is not None:
+        named["value"] = list(signed.values)
+        plausible.insert(0 if signed.is_likely else len(plausible), "value")
+        is_ambiguous = is_ambiguous and not signed.is_likely
+    return Readings(named, plausible, is_ambiguous)
 
 
 def sort_names(names: Sequence[str]) -> list[str]:
@@ -165,6 +185,9 @@ def find_running_number(images: Sequence[ImageName]) -> int | None:
 def frame_numbers(names: Sequence[str]) -> list[int]:
     """Each name's running number among times, or else its last number if nothing else varies; or none."""
     images = read_names(names)
+    if not _has_times(images) and (signed := read_signed_numbers(names)) and signed.is_likely:
+        are_whole = all(value.denominator == 1 for value in signed.values.values())
+        return [int(signed.values[name]) for name in names] if are_whole else []
     if len({(image.text, image.mark) for image in images}) != 1:
         return []
     columns = _columns(images)
@@ -172,6 +195,12 @@ def frame_numbers(names: Sequence[str]) -> list[int]:
         index = find_running_number(images)
         return [] if index is None else list(columns[index])
     return list(columns[-1]) if columns and all(len({*column}) == 1 for column in columns[:-1]) else []
+
+
+def has_signed_numbers(names: Sequence[str]) -> bool:
+    """Whether the names differ only in a frame number that has a sign or a decimal fraction."""
+    signed = read_signed_numbers(names)
+    return signed is not None and signed.is_likely and not _has_times(read_names(names))
 
 
 def is_time_lapse(names: Sequence[str]) -> bool:
@@ -200,6 +229,35 @@ def group_by(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
     for item in items:
         groups.setdefault(key(item), []).append(item)
     return list(groups.values())
+
+
+def _list_plausible(
+    orders: Mapping[str, Sequence[ImageName]], may_wrap: bool, trusts_counter: bool
+) -> list[str]:
+    """The readings that the names don't contradict.
+
+    Images can mislead: those of one season look alike, and a loop ends as it begins. Only a running number
+    can overrule a complete date, since a clock may be set back.
+    """
+    readings = [reading for reading in orders if may_wrap or reading != "wrapped"]
+    counters = {"counter", "wrapped"}
+    plausible = {reading for reading in readings if _follows_dates(orders[reading])}
+    if trusts_counter and not plausible & counters:
+        plausible |= counters
+    return [reading for reading in readings if reading in plausible]
+
+
+def _follows_dates(images: Sequence[ImageName]) -> bool:
+    """Whether the complete dates never go back, in one of the spellings that fit them."""
+    dates = [image.date for image in images if image.date and image.date.has_day]
+    spellings = zip(*((date.seconds, *date.other_seconds) for date in dates), strict=True)
+    return not dates or any(list(times) == sorted(times) for times in spellings)
+
+
+def _may_wrap(numbers: Sequence[int]) -> bool:
+    """Whether these may be a camera's numbers, whose largest gap is too large for deleted frames."""
+    gap = max((after - before for before, after in pairwise(sorted(numbers))), default=0)
+    return len(str(max(numbers))) >= _MIN_WRAP_DIGITS and gap > min(len(numbers), _MAX_DELETED)
 
 
 def _time_key(image: ImageName) -> tuple[float, int]:

@@ -8,15 +8,23 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from itertools import compress, groupby, takewhile
+from itertools import compress, groupby
 from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import InputError, count_noun, join_names
-from scenivid.video.image_order import ImageName, find_running_number, frame_numbers, group_by, read_names
+from scenivid.video.image_order import (
+    ImageName,
+    find_running_number,
+    frame_numbers,
+    group_by,
+    has_signed_numbers,
+    read_names,
+)
 from scenivid.video.patterns import match_pattern
+from scenivid.video.signed_numbers import common_prefix, mask_numbers
 
 _DIGITS = re.compile(r"([0-9]+)")
 _MAX_VARIANTS = 6
@@ -28,10 +36,13 @@ _MAX_LISTED = 4
 
 def find_sequences(names: Sequence[str]) -> list[list[str]]:
     """The sequences among file names, each in the given order; none if most names belong to no sequence."""
-    groups = group_by(read_names(names), lambda image: image.text)
+    signed = [group for group in group_by(names, mask_numbers) if has_signed_numbers(group)]
+    taken = {name for group in signed for name in group}
+    unsigned = [image for image in read_names(names) if image.name not in taken]
+    groups = group_by(unsigned, lambda image: image.text)
     for split in (_split_by_format, _split_by_variant, _split_by_run):
         groups = [part for group in groups for part in split(group)]
-    sequences = [[image.name for image in group] for group in groups if len(group) > 1]
+    sequences = signed + [[image.name for image in group] for group in groups if len(group) > 1]
     return sequences if 2 * sum(map(len, sequences)) > len(names) else []
 
 
@@ -74,7 +85,7 @@ def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.in
         max_step: the numbers are used only if they rise by at most this much on average.
     """
     if counters := frame_numbers(names):
-        numbers = np.array([counter % 10**15 for counter in counters], np.int64)
+        numbers = np.array([(counter - counters[0]) % 10**15 for counter in counters], np.int64)
         if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < max_step * len(names):
             return np.asarray(numbers - numbers[0])
     return np.arange(len(names))
@@ -133,11 +144,6 @@ def _pattern(names: Sequence[str]) -> str:
             first[index] = f"%0{width}d" if width > 1 else "%d"
     if len(match_pattern(Path("".join(first)), list(names))) == len(names):
         return "".join(first)
-    start = _common_prefix(names)
-    end = _common_prefix([name[len(start) :][::-1] for name in names])[::-1]
+    start = common_prefix(names)
+    end = common_prefix([name[len(start) :][::-1] for name in names])[::-1]
     return f"{start}*{end}"
-
-
-def _common_prefix(names: Sequence[str]) -> str:
-    columns = takewhile(lambda letters: len(set(letters)) == 1, zip(*names, strict=False))
-    return "".join(letters[0] for letters in columns)

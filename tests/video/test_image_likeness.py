@@ -16,6 +16,7 @@ from scenivid.cli import main
 from scenivid.engine.resume.work_folder import count_finished_frames, work_folder
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframes.prepare import _identify_decoding
+from scenivid.video import image_order
 from scenivid.video.compare import compare
 from scenivid.video.reading.images import stills
 from scenivid.video.reading.settings import ReadSettings
@@ -185,7 +186,7 @@ def test_each_command_takes_the_order_and_names_it(tmp_path, monkeypatch, capsys
     with pytest.raises(SystemExit) as stopped:
         main(f"{command} {flags}".split())
     assert stopped.value.code == 0
-    assert f"from {first}.png to" in capsys.readouterr().err
+    assert f"from {first}.png to" in "".join(capsys.readouterr())
 
 
 @pytest.mark.parametrize(("flags", "index"), [("", 0), ("--order name", 4)])
@@ -320,3 +321,108 @@ def test_the_order_outdates_only_the_image_sequences_of_a_batch(tmp_path):
         record.write_text(json.dumps(values))
     assert run("auto") == {"frames": "skipped", "video.mkv": "skipped"}
     assert run("wrapped") == {"frames": "failed", "video.mkv": "skipped"}
+
+
+def seasons(count):
+    """The months of one year differ more than one month of different years."""
+    months = pan(12, step=3)
+    return [months[index % 12] for index in range(count)]
+
+
+@pytest.mark.parametrize(
+    "form",
+    ["15.{month:02}.{year}", "{month:02}-15-{year}", "01.{month:02}.{year} 12.00",
+     "{day:02}.{month:02}.{year}", "15.{month:02}.{year}_{index:03}", "{year}-{month:02}-15_id{id}"],
+)  # fmt: skip
+def test_images_that_look_alike_never_overrule_a_complete_date(tmp_path, form):
+    fields = [(2024 + index // 12, index % 12 + 1, index) for index in range(36)]
+    names = [
+        form.format(year=year, month=month, day=month, index=index, id=1000 * month + 37 * index) + ".png"
+        for year, month, index in fields
+    ]
+    assert read_order(write(tmp_path / "in", names, seasons(36))) == names
+
+
+def test_the_images_choose_between_day_and_month(tmp_path):
+    names = [f"{month:02}-{day:02}-2026.png" for month, day in ((1, 5), (4, 6), (7, 5), (10, 6), (12, 5))]
+    assert read_order(write(tmp_path / "in", names)) == names
+
+
+def test_dates_that_confirm_a_wrapped_counter_need_no_images(tmp_path):
+    names = with_counter(DATED)
+    assert read_order(write(tmp_path / "in", names, pan(1) * 8)) == names
+
+
+@pytest.mark.parametrize(
+    ("form", "last", "deleted"),
+    [("{:02}", 99, range(25, 70)), ("f{}", 99, range(15, 85)), ("loop_{:03}", 999, range(300, 450))],
+)
+def test_a_loop_with_deleted_frames_is_no_wrapped_counter(tmp_path, form, last, deleted):
+    numbers = [number for number in range(1, last + 1) if number not in deleted]
+    texture = pan(1)[0]
+    frames = [np.roll(texture, SIDE * number // last, 1) for number in numbers]
+    names = [form.format(number) + ".png" for number in numbers]
+    folder = write(tmp_path / "in", names, frames)
+    assert read_order(folder) == names
+    assert read_order(folder, "wrapped")[0] == form.format(deleted.stop) + ".png"
+
+
+SIGNED = {
+    "negative": [f"shot.{number:04}" for number in range(-12, -4)],
+    "across zero": [f"shot.{number:04}" for number in range(-3, 5)],
+    "one negative": [f"take2_{number}_v1" for number in range(-1, 7)],
+    "no separator": [f"f{number:03}" for number in range(-4, 4)],
+    "after a hyphen": [f"f-{number:03}" for number in range(-4, 4)],
+    "after a number": [f"shot01.{number:04}" for number in range(-4, 4)],
+    "seconds": [f"frame_{round(index / 30, 3)}" for index in range(8)],
+    "quarters": [f"t{index / 4}s" for index in range(1, 9)],
+    "eighths of one second": [f"t_{index / 8}" for index in range(1, 8)],
+    "without a fraction": [f"{index / 2:g}" for index in range(8)],
+    "fixed decimals": [f"t_{index / 2:.2f}" for index in range(8)],
+    "negative seconds": [f"t_{index / 4}" for index in range(-5, 3)],
+    "negative fractions": [f"t_{index / 8}" for index in range(-7, 0)],
+}
+SEPARATED = {
+    "hyphen": [f"frame-{number:03}" for number in range(1, 9)],
+    "hyphen after a number": [f"take2-{number}" for number in range(5, 13)],
+    "two separators": [f"frame_-{number:03}" for number in range(8)],
+    "dot": [f"shot1.{number}" for number in range(5, 13)],
+    "dot, without the tenth": [f"shot1.{number}" for number in (6, 7, 8, 9, 11, 12, 13)],
+    "dot, on fives": [f"shot1.{number}" for number in range(5, 85, 10)],
+}
+
+
+@pytest.mark.parametrize("stems", (SIGNED | SEPARATED).values(), ids=SIGNED | SEPARATED)
+def test_the_names_alone_tell_signs_and_fractions_from_separators(tmp_path, stems):
+    names = [f"{stem}.png" for stem in stems]
+    folder = write(tmp_path / "in", names, pan(1) * len(names))
+    assert read_order(folder) == read_order(folder / "*") == names
+    assert [job.source for job in find_jobs(folder, tmp_path / "out", PLAIN)] == [folder]
+    Image.fromarray(pan(1)[0]).save(folder / "poster.png")
+    assert read_order(folder) == names
+
+
+@pytest.mark.parametrize("forms", [("a-{}", "a{}"), ("cam1.{:04}", "cam2.{:04}"), ("{:04}", "{:04}.1")])
+def test_two_sequences_are_no_signed_one(tmp_path, forms):
+    names = [form.format(number) + ".png" for form in forms for number in range(1, 9)]
+    with pytest.raises(InputError, match="holds 2 image sequences"):
+        read_order(write(tmp_path / "in", names))
+
+
+@pytest.mark.parametrize("is_earlier", [False, True])
+def test_a_stopped_run_keeps_its_reading_of_signs(tmp_path, is_earlier):
+    names = [f"shot.{number:04}.png" for number in range(-100, 0)]
+    source, output = write(tmp_path / "in", names), tmp_path / "out.mkv"
+    with pytest.MonkeyPatch.context() as patch:
+        if is_earlier:
+            patch.setattr(image_order, "read_signed_numbers", lambda names: None)
+        stop_run(source, output, codec="ffv1")
+    if is_earlier:
+        journal = work_folder(output) / "journal.json"
+        values = json.loads(journal.read_text())
+        assert "order" not in values["settled"]
+        values["made"]["drawing"] = 13  # release 1.10
+        journal.write_text(json.dumps(values))
+    scenivid.stylize(source, output, PLAIN, resume=True, fps="1", codec="ffv1")
+    frames = [pixels for pixels, _ in scenivid.frames(output, style="none")]
+    assert np.array_equal(frames, read_folder(source, names[::-1] if is_earlier else names))

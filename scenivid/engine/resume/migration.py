@@ -30,7 +30,7 @@ from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
 from scenivid.styles.zoo import card_of
-from scenivid.video.image_order import DEFAULT_READING
+from scenivid.video.image_order import DEFAULT_READING, UNSIGNED
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {"flats": 14, "faces": 14, "only": 7, "onnx": 6, "sky": 13, "textures": 3}
@@ -47,6 +47,8 @@ _FORMER_ORDERS = {"as in 1.7": "name", "as in 1.8": "time or name", "as in 1.9":
 """How the releases without `--order` read the names of an image sequence, as in `known_orders`."""
 _DATES_READ_SINCE = 11
 """The `DRAWING_VERSION` of release 1.8, which ordered images by the times in their names."""
+_SIGNS_READ_SINCE = 14
+"""The `DRAWING_VERSION` since which the numbers in the names of images can have signs and fractions."""
 _CORRECTED_DIGESTS = {
     "458c63e11390a00f566a": "ceb99d7e915959272198",  # cel
     "649fc079befbddb09233": "5ec60abc73bf80f5f785",  # cel-5
@@ -90,6 +92,8 @@ def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
         resolved["models"] = None
     if resolved and "order" not in values["made"]["settings"]:
         resolved["order"] = fingerprint.settings["order"]
+    if resolved and fingerprint.drawing < _SIGNS_READ_SINCE:
+        resolved.setdefault("order", UNSIGNED)
     if resolved.get("order") in _FORMER_ORDERS:  # release 1.10 has continued such a run
         resolved["order"] = _FORMER_ORDERS[resolved["order"]]
     return {**values, "made": fingerprint, "settled": resolved}

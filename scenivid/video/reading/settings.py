@@ -16,7 +16,7 @@ MAX_PIXELS = 200_000_000
 """The default limit on a frame's pixels. It exceeds any camera, and already needs gigabytes of memory."""
 DEINTERLACE = ("auto", "off")
 ON_ERROR = ("stop", "skip", "keep")
-ORDERS = ("auto", "name", "time", "counter", "wrapped")
+ORDERS = ("auto", "name", "time", "counter", "wrapped", "value")
 TONE_MAPS = ("auto", "phone", "standard")
 
 

@@ -148,9 +148,9 @@ def test_models_that_were_not_recorded_are_recorded_from_now_on(tmp_path):
     settings = StylizeSettings("aozora", resume=True)
     _stop_in_release(tmp_path, settings, 4)
     with open_journal(tmp_path / "out.mp4", fingerprint_of(tmp_path / "in.mp4", settings), True) as journal:
-        journal.record_resolved({"begun": "earlier", "models": {"sky-segmenter": "a"}})
+        journal.record_resolved({**journal.resolved, "models": {"sky-segmenter": "a"}})
         with pytest.raises(ConfigError, match="sky-segmenter has changed"):
-            journal.record_resolved({"begun": "earlier", "models": {"sky-segmenter": "b"}})
+            journal.record_resolved({**journal.resolved, "models": {"sky-segmenter": "b"}})
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
-from scenivid.video.image_order import DEFAULT_READING, frame_numbers, list_readings, sort_names
+from scenivid.video.image_order import DEFAULT_READING, UNSIGNED, frame_numbers, list_readings, sort_names
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.clips import batched
@@ -106,9 +106,10 @@ def _order_frames(directory: Path, names: list[str], settings: ReadSettings) -> 
         except (InputError, OSError):  # reading the frames reports it
             return None
 
-    wanted = [readings.default if one == DEFAULT_READING else one for one in settings.known_orders]
+    wanted = [next(iter(readings.orders)) if one == DEFAULT_READING else one for one in settings.known_orders]
     known = next((one for one in (settings.order, *wanted) if one in readings.orders), None)
-    reading = known or choose_order(readings.orders, read)
+    plausible = [one for one in readings.plausible if one != "value" or UNSIGNED not in wanted]
+    reading = known or choose_order({one: readings.orders[one] for one in plausible}, read)
     is_unexpected = len(names) > 1 and settings.order not in ("auto", reading)
     return readings.orders[reading], reading if readings.is_disputed or is_unexpected else ""
 
