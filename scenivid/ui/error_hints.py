@@ -26,14 +26,14 @@ class ErrorHint:
     """Buttons: `label`, and the `settings` with which the job would succeed."""
 
 
-def explain_error(error: str, start: float | None = None) -> ErrorHint:
-    """Convert a one-line error; `start` is the job's start time in seconds."""
+def explain_error(error: str) -> ErrorHint:
+    """Convert a one-line error."""
     error = error.replace(" (scenivid frame)", "")
     if match := _DAMAGE.search(error):
         offers = []
-        until = float(match["until"] or 0) - (start or 0)
+        until = float(match["until"] or 0)
         if until > 0:
-            settings = {"duration": round(until, 3)}
+            settings = {"duration": until}
             offers.append({"label": f"Use the first {until:.1f} s", "settings": settings})
         offers.append({"label": "Skip damaged frames", "settings": {"on_error": "skip"}})
         return ErrorHint(error[: match.start()] + error[match.end() :], tuple(offers))

@@ -171,7 +171,7 @@ def open_scanned(
     if profile and settings.keep_profiles and len(timeline) == 1:
         info, profile = replace(info, profiles=True), b""
 
-    source = PyavSource(info, timeline, settings)
+    source = PyavSource(info, timeline, settings, start)
     if decoder in ("decord", "checked decord"):
         # It imports psutil, which other runs don't need.
         from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader

@@ -52,7 +52,7 @@ def test_an_offer_gives_a_job_that_goes_well(service: UiService, clip: Path, chi
     job = service.queue.submit("me", source, Choices(start=0.1))
     wait_until(lambda: service.queue.get("me", job.id).state == "failed")
     shown = service.queue.jobs.as_json(service.queue.get("me", job.id))
-    assert (shown["error"], shown["offers"][0]["settings"]) == ("damaged", {"duration": 0.1})
+    assert (shown["error"], shown["offers"][0]["settings"]) == ("damaged", {"duration": 0.2})
     again = service.queue.submit("me", source, Choices(on_error="skip"))
     children.wait_for(2)
     assert children.begun[1][children.begun[1].index("--on-error") + 1] == "skip"

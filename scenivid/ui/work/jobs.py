@@ -165,7 +165,7 @@ class JobStore:
         seconds = report.get("seconds")
         if done and job.pictures and job.started and job.finished:  # with its start, which no warm-up hides
             seconds = job.propagation_seconds + job.finished - job.started
-        hint = None if job.error is None else explain_error(job.error, job.choices.start)
+        hint = None if job.error is None else explain_error(job.error)
         return {
             "id": job.id,
             "number": job.number,

@@ -16,7 +16,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.presentation import find_gaps
-from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
+from scenivid.video.reading.timestamps.timeline import Timeline, advise_duration, format_seconds
 
 try:
     import fcntl
@@ -48,13 +48,14 @@ def report_damage(
     end = timeline.seconds(len(timeline))
     to_the_end = duration is None or (start or 0) + duration > end
     messages = []
-    if timeline.incomplete and to_the_end:
-        messages.append(_truncation_message(info, timeline, end, settings))
     failed = [index for index in timeline.failures if index >= window.start]
     if not to_the_end:
         failed = [index for index in failed if index < window.stop]
+    advice = advise_duration(timeline.seconds(min([*failed, len(timeline)])), start)
+    if timeline.incomplete and to_the_end:
+        messages.append(_truncation_message(info, timeline, advice, settings))
     if failed:
-        messages.append(_failure_message(info, timeline, failed, settings))
+        messages.append(_failure_message(info, timeline, failed, advice, settings))
     if not window:
         return
     first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
@@ -101,23 +102,23 @@ def _count_missing_tail(info: VideoInfo, timeline: Timeline) -> int:
     return max(0, floor(missing + _ROUNDING_FRAMES))  # the audio may end a little after the video
 
 
-def _truncation_message(info: VideoInfo, timeline: Timeline, end: Fraction, settings: ReadSettings) -> str:
+def _truncation_message(info: VideoInfo, timeline: Timeline, advice: str, settings: ReadSettings) -> str:
     announced = f" of the {timeline.announced} frames announced" if timeline.announced else " frames"
     message = f"the data end after {len(timeline)}{announced}"
     if settings.on_error == "stop":
-        raise InputError(
-            f"{info.path}: incomplete: {message};"
-            f" add --duration {format_seconds(end)} (or --on-error skip) to use what there is"
-        )
+        options = f"{advice} (or --on-error skip)" if advice else "start earlier, with --on-error skip,"
+        raise InputError(f"{info.path}: incomplete: {message}; {options} to use what there is")
     return message
 
 
-def _failure_message(info: VideoInfo, timeline: Timeline, failed: list[int], settings: ReadSettings) -> str:
+def _failure_message(
+    info: VideoInfo, timeline: Timeline, failed: list[int], advice: str, settings: ReadSettings
+) -> str:
     at = format_seconds(timeline.seconds(min(failed[0], len(timeline))))
     packets = "a packet" if len(failed) == 1 else f"{len(failed)} packets"
     message = f"{packets} can't be decoded, the first at {at} s"
     if settings.on_error == "stop":
-        before = f"add --duration {at}, or " if failed[0] else ""
+        before = f"{advice}, or " if advice else ""
         raise InputError(
             f"{info.path}: damaged: {message}; {before}pass over what is damaged with --on-error skip"
         )

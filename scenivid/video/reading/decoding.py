@@ -44,6 +44,7 @@ def decode(
     clock: StreamClock | None = None,
     failed: Callable[[], None] | None = None,
     key: int | None = None,
+    cut_packet: int | None = None,
 ) -> Iterator[VideoFrame]:
     """Decode frames from the container's current position.
 
@@ -53,6 +54,8 @@ def decode(
         failed: called for each packet after the first keyframe that can't be decoded. Such packets are
             skipped either way.
         key: the timestamp of a keyframe. Decoding begins there, and yields nothing if that is already past.
+        cut_packet: the timestamp of a truncated last packet, which is skipped. A threaded decoder would
+            fail on it while flushing, and drop the intact frames that it still holds.
 
     Raises:
         InputError: demuxing fails before the first keyframe, or without `failed`.
@@ -76,6 +79,8 @@ def decode(
             return
         if not packet.size and packet.pts is not None:
             continue  # an empty sample; the decoder would take it for the end
+        if packet.is_corrupt and cut_packet is not None and packet.pts == cut_packet:
+            continue
         try:
             frames = decoder.decode(packet)
         except av.FFmpegError as exc:

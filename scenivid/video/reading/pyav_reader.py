@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Container, Generator, Iterator
 from dataclasses import dataclass
+from fractions import Fraction
 
 from av.container import InputContainer
 from av.video.frame import VideoFrame
@@ -25,7 +26,7 @@ from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.decoded import decode_timeline
-from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
+from scenivid.video.reading.timestamps.timeline import Timeline, advise_duration, format_seconds
 
 
 @dataclass(frozen=True)
@@ -35,6 +36,8 @@ class PyavSource:
     info: VideoInfo
     timeline: Timeline
     settings: ReadSettings
+    start: Fraction | None = None
+    """Seconds from which an advised `--duration` counts."""
 
     def frames(self, window: range, diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
         """Decode the frames `window`, deinterlaced if the settings say so."""
@@ -72,9 +75,10 @@ class PyavSource:
         at = format_seconds(self.timeline.seconds(index))
         text = f"frame {index + 1} of {len(self.timeline)} (at {at} s) can't be decoded"
         if self.settings.on_error == "stop":
+            advice = advise_duration(self.timeline.seconds(index), self.start)
             raise InputError(
                 f"{self.info.path}: damaged: {text}; the {index} before it can"
-                f" (add --duration {at}, or pass over it with --on-error skip)"
+                f" ({advice and f'{advice}, or '}pass over it with --on-error skip)"
             )
         diagnostics.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
 
@@ -126,7 +130,8 @@ class PyavSource:
     def _decode(
         self, container: InputContainer, stream: VideoStream, key: int | None = None
     ) -> Iterator[VideoFrame]:
-        return decode(container, stream, self.info.path, self.timeline.clock, lambda: None, key)
+        clock, cut_packet = self.timeline.clock, self.timeline.cut_packet
+        return decode(container, stream, self.info.path, clock, lambda: None, key, cut_packet)
 
     def _seek(self, container: InputContainer, stream: VideoStream, first: int) -> Iterator[VideoFrame]:
         """Decode from the last keyframe at or before the timestamp `first`."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import itertools
 import random
+import re
+from fractions import Fraction
 from pathlib import Path
 
 import av
@@ -13,6 +15,7 @@ from odd_clips import H264, encoded
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
+from scenivid.video.reading import pyav_reader
 from scenivid.video.reading.integrity.check import check_integrity
 from scenivid.video.reading.settings import ReadSettings
 
@@ -168,3 +171,31 @@ def test_a_held_frame_is_no_gap(tmp_path: Path) -> None:
     for suffix in (".mp4", ".mkv"):
         made = make_clips.write_clip(tmp_path / f"held{suffix}", ticks=ticks, matrix=1)
         assert read(made.path, ReadSettings(strict=True)) == (20, (), 0)
+
+
+TRUNCATED = {
+    "reordered.mp4": (*H264, "-bf", "3", "-movflags", "faststart"),
+    "fragmented.mp4": (*H264, "-g", "10", "-movflags", "frag_keyframe+empty_moov"),
+    **{name: KINDS[name] for name in ("h264.mkv", "mpeg4.avi")},
+}
+
+
+@pytest.mark.parametrize("name", TRUNCATED)
+@pytest.mark.parametrize("start", [None, Fraction(1, 10)])
+def test_the_duration_that_is_advised_for_a_truncated_file_works(tmp_path, monkeypatch, name, start):
+    def count_frames(duration):
+        with open_video(path, start=start, duration=duration) as reader:
+            return sum(map(len, reader.clips(8)))
+
+    monkeypatch.setattr(pyav_reader, "decoder_threads", lambda: 3)
+    path = encoded(tmp_path / name, *TRUNCATED[name])
+    data = path.read_bytes()
+    advised = []
+    for percent in range(60, 100, 3):
+        path.write_bytes(data[: len(data) * percent // 100])
+        try:
+            count_frames(None)
+        except InputError as error:
+            advised.append(Fraction(re.findall(r"--duration ([\d.]+)", str(error))[0]))
+            assert count_frames(advised[-1]) > 0
+    assert advised

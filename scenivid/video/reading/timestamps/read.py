@@ -105,8 +105,9 @@ def _timeline_from_packets(
         failed = True
     if has_keyframe_flags and not keys:
         return None  # it begins at a recovery point, and only decoding tells which frame is the first
+    cut_packet = None
     if truncated and shown:
-        shown.pop()
+        cut_packet, _ = shown.pop()
         corrupt = corrupt[:-1]
     # The index of an MP4 is known before the data are read.
     entries = max(len(stream.index_entries), integrity.frames or 0)
@@ -132,6 +133,7 @@ def _timeline_from_packets(
         clock=clock,
         integrity=integrity,
         corrupt=tuple(corrupt),
+        cut_packet=cut_packet,
     )
 
 

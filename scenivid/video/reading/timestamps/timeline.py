@@ -41,6 +41,8 @@ class Timeline:
     """Number of frames whose timestamps were implausible and have been regenerated."""
     announced_end: Fraction | None = None
     """Seconds from the first frame to the end of the last, where the header says."""
+    cut_packet: int | None = None
+    """Time of a last packet that is cut off. It isn't among `pts`."""
 
     def __len__(self) -> int:
         return len(self.pts)
@@ -74,6 +76,12 @@ class Timeline:
         """The index of the frame from which frame `index` is decoded: its keyframe, or else 0."""
         count = bisect_right(self.keys, self.pts[index]) if self.seeks else 0
         return bisect_left(self.pts, self.keys[count - 1]) if count else 0
+
+
+def advise_duration(end: Fraction, start: Fraction | None) -> str:
+    """The option with which a run from `start` stops before `end`; empty if that leaves nothing."""
+    duration = format_seconds(end - (start or 0))
+    return f"add --duration {duration}" if float(duration) > 0 else ""
 
 
 def format_seconds(seconds: Fraction) -> str:
