@@ -357,18 +357,3 @@ def _configured_options(style: StylizeSettings) -> dict[str, Any]:
     except ConfigError:  # the previews report it
         return {}
     return {name: value for name in STYLE_OPTIONS if (value := getattr(job, name)) != getattr(style, name)}
-
-
-def split_request(values: dict[str, Any], known: tuple[str, ...]) -> tuple[dict[str, Any], Choices]:
-    """Split a request into its own fields, whose names are `known`, and the job options.
-
-    Raises:
-        InputError: the source is missing.
-        ConfigError: an option is unknown or out of range.
-    """
-    fields = {name: values[name] for name in known if name in values}
-    if not isinstance(fields.get("source"), str):
-        raise InputError(
-            "source is required: the 'upload:…' name that PUT /api/uploads/NAME returned, or a path"
-        )
-    return fields, Choices.from_json({name: value for name, value in values.items() if name not in known})

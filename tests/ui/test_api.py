@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import json
 import threading
 import tracemalloc
 from collections.abc import Iterator
@@ -86,7 +87,7 @@ def test_cancel_and_resume(client: TestClient, upload: str, children: FakeChildr
 @pytest.mark.parametrize(
     ("values", "says"),
     [
-        ({}, "source is required"), ({"source": 3}, "source is required"),
+        ({}, "source: Field required"), ({"source": 3}, "source: Input should be a valid string"),
         ({"source": "upload:x"}, "upload the file first"),
         ({"source": "/etc/passwd"}, "no such file in"), ({"source": "in.mkv", "strength": 2}, "strength"),
         ({"source": "in.mkv", "style": "/x.onnx"}, "no style"), ({"source": "in.mkv", "typo": 1}, "typo"),
@@ -98,6 +99,22 @@ def test_a_wrong_request_is_answered_in_one_line(client: TestClient, values: obj
     answer = client.post("/api/jobs", json=values)
     assert answer.status_code in (404, 422)
     assert says in answer.json()["error"] and "\n" not in answer.json()["error"]
+
+
+@pytest.mark.parametrize(
+    ("route", "values", "field"),
+    [
+        ("stills", {"at": True}, "at"),
+        ("stills", {"before": "perhaps"}, "before"),
+        ("previews", {"at": -1}, "at"),
+        ("sheets", {"count": 1.5}, "count"),
+        ("keyframes", {"likely": [1, "2"]}, "likely.1"),
+        ("estimate", {"sources": "in.mkv"}, "sources"),
+    ],
+)
+def test_a_wrong_field_is_named_even_without_a_content_type(client, route, values, field):
+    answer = client.post(f"/api/{route}", content=json.dumps({"source": "in.mkv"} | values))
+    assert answer.status_code == 422 and answer.json()["error"].startswith(f"{field}: Input should be")
 
 
 def test_a_body_that_is_not_json_is_reported(client: TestClient) -> None:
@@ -307,7 +324,7 @@ def test_an_upload_resumes_where_the_connection_was_lost(
     [
         ({"name": "big.mp4", "size": 10**16}, 507, "not enough disk space"),
         ({"name": "a.mp4", "size": 0}, 422, "empty"),
-        ({"name": "a.mp4", "size": "9"}, 422, "size"), ({"size": 9}, 422, "name and size"),
+        ({"name": "a.mp4", "size": "9"}, 422, "size"), ({"size": 9}, 422, "name: Field required"),
     ],
 )  # fmt: skip
 def test_an_oversized_or_empty_upload_is_refused_before_its_first_byte(

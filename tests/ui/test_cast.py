@@ -87,7 +87,7 @@ def test_the_cast_has_the_surveyed_and_the_chosen_people_and_no_embedding(client
     assert EMBEDDING not in answer.text
     client.post("/api/faces", json={key: value for key, value in request.items() if key != "point"})
     assert [settings.face_recognition for settings in surveys] == ["off"] * 3
-    refused = client.post("/api/cast", json=request | {"point": ["left"]})
+    refused = client.post("/api/cast", json=request | {"point": "left"})
     assert refused.status_code == 422 and refused.json()["error"].startswith("expected a point of the frame")
 
 

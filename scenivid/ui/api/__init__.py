@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import io
 from dataclasses import asdict
-from typing import Any
+from typing import Annotated, Any
 
 import segno
-from fastapi import APIRouter, FastAPI, Request
+from fastapi import APIRouter, Depends, FastAPI, Request
 from fastapi.exceptions import RequestValidationError
 from fastapi.responses import JSONResponse, Response
+from pydantic import Field
 
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
 from scenivid.machine.addresses import lan_url
 from scenivid.ui.api.jobs import add_jobs
-from scenivid.ui.api.messages import SOURCES, JsonBody, User, job_body, json_body
+from scenivid.ui.api.messages import Body, JobBody, User, describe_errors
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.round_trip import add_round_trip
 from scenivid.ui.api.saved_styles import add_saved_styles
@@ -22,10 +23,14 @@ from scenivid.ui.api.uploads import add_uploads
 from scenivid.ui.choices import Choices
 from scenivid.ui.disk import free_space, usage
 from scenivid.ui.error_hints import explain_error
-from scenivid.ui.service import UiService, split_request, style_cards
+from scenivid.ui.service import UiService, style_cards
 
 _METHODS = ["GET", "POST", "PUT", "DELETE", "PATCH"]
 _STATUS: list[tuple[type[Exception], int]] = [(ConfigError, 422), (InputError, 404), (OutputError, 507)]
+
+
+class _FreeBody(Body):
+    keep: list[str] = Field([], description="names of sources")
 
 
 def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> None:
@@ -64,11 +69,10 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
         return Response(_qr_svg(address), media_type="image/svg+xml", headers={"Cache-Control": "no-store"})
 
     @router.post(
-        "/command", openapi_extra=job_body(), summary="Get the command line for a source and options"
+        "/command", openapi_extra=JobBody.openapi(), summary="Get the command line for a source and options"
     )
-    def command(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source",))
-        return service.command(user, fields["source"], choices)
+    def command(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
+        return service.command(user, body.source, body.choices())
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
     def disk(user: User) -> dict[str, Any]:
@@ -76,14 +80,11 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
 
     @router.post(
         "/disk/free",
-        openapi_extra=json_body({}, {"keep": SOURCES}),
+        openapi_extra=_FreeBody.openapi(),
         summary="Delete unused uploads, except the sources in `keep`",
     )
-    def free(user: User, body: JsonBody) -> dict[str, Any]:
-        keep = body.get("keep", [])
-        if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
-            raise ConfigError("keep must be a list of source names")
-        left = free_space(service.storage, service.queue, user, keep)
+    def free(user: User, body: Annotated[_FreeBody, Depends(_FreeBody.read)]) -> dict[str, Any]:
+        left = free_space(service.storage, service.queue, user, body.keep)
         service.stills.forget_deleted()
         return asdict(left)
 
@@ -122,8 +123,7 @@ def _qr_svg(address: str) -> bytes:
 
 async def _validation_response(request: Request, exc: Exception) -> Response:
     assert isinstance(exc, RequestValidationError)
-    problem = ", ".join(f"{error['loc'][-1]}: {error['msg']}" for error in exc.errors())
-    return JSONResponse({"error": problem}, 422)
+    return JSONResponse({"error": describe_errors(exc.errors())}, 422)
 
 
 async def _error_response(request: Request, exc: Exception) -> Response:

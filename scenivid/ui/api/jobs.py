@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
-from fastapi import APIRouter, Query, Request
+from fastapi import APIRouter, Depends, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
+from pydantic import Field
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.export import CHOICES, CROP_PATTERN, Export
-from scenivid.ui.api.messages import JOB_OPTIONS, SOURCES, JsonBody, User, inline_file, job_body, json_body
+from scenivid.ui.api.messages import JOB_OPTIONS, Body, JobBody, User, inline_file
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
 from scenivid.ui.export_preview import preview_export
 from scenivid.ui.images import poster
-from scenivid.ui.service import UiService, split_request
+from scenivid.ui.service import UiService
 from scenivid.ui.sources import cached_probe
 from scenivid.ui.work import latest_frame
 from scenivid.ui.work.tasks import LAYOUTS, export_file
@@ -26,30 +27,44 @@ _EXPORT_FIELDS: dict[str, Any] = {name: {"enum": list(known)} for name, known in
 _EXPORT_FIELDS["crop"] = {"type": "string", "pattern": CROP_PATTERN}
 
 
+class _EstimateBody(Body):
+    option_schemas = JOB_OPTIONS
+    sources: list[str] = Field(description="names of sources")
+
+
+class _ExportBody(Body):
+    option_schemas = _EXPORT_FIELDS
+
+
+class _ComparisonBody(Body):
+    way: Literal["wipe", "upright"]
+
+
 def add_jobs(router: APIRouter, service: UiService) -> None:
     """Add the routes below /jobs."""
     queue = service.queue
 
     @router.post(
-        "/jobs", status_code=201, openapi_extra=job_body(), summary="Submit a job: a source and options"
+        "/jobs",
+        status_code=201,
+        openapi_extra=JobBody.openapi(),
+        summary="Submit a job: a source and options",
     )
-    def submit(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source",))
-        source = service.sources.find(user, fields["source"])
+    def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
+        choices, source = body.choices(), service.sources.find(user, body.source)
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
     @router.post(
         "/estimate",
-        openapi_extra=json_body({"sources": SOURCES}, JOB_OPTIONS),
+        openapi_extra=_EstimateBody.openapi(),
         summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
-    def estimate_jobs(user: User, body: JsonBody) -> dict[str, Any]:
-        names = body.pop("sources", None)
-        if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-            raise ConfigError("sources must be a list of source names")
-        choices = Choices.from_json(body)
-        sources = [service.sources.find(user, name) for name in names]
+    def estimate_jobs(
+        user: User, body: Annotated[_EstimateBody, Depends(_EstimateBody.read)]
+    ) -> dict[str, Any]:
+        choices = Choices.from_json(body.options)
+        sources = [service.sources.find(user, name) for name in body.sources]
         measure = partial(service.stills.time_frame, files=service.files(user, choices))
         estimates = estimate(queue, sources, choices, measure)
         for first in sources[:1]:
@@ -136,11 +151,13 @@ def _add_results(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/jobs/{number}/exports",
         status_code=202,
-        openapi_extra=json_body({}, _EXPORT_FIELDS),
+        openapi_extra=_ExportBody.openapi(),
         summary="Create a video for sharing: by default a 9:16 wipe that follows the main person",
     )
-    def make_export(number: str, user: User, body: JsonBody) -> dict[str, Any]:
-        return service.start_job_task(user, number, "export", _parse_export(body)).as_json()
+    def make_export(
+        number: str, user: User, body: Annotated[_ExportBody, Depends(_ExportBody.read)]
+    ) -> dict[str, Any]:
+        return service.start_job_task(user, number, "export", _parse_export(body.options)).as_json()
 
     @router.get(
         "/jobs/{number}/exports/preview", summary="Get one frame of an export before it is made (JPEG)"
@@ -160,14 +177,13 @@ def _add_results(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/jobs/{number}/comparisons",
         status_code=202,
-        openapi_extra=json_body({"way": {"type": "string", "enum": list(LAYOUTS)}}),
+        openapi_extra=_ComparisonBody.openapi(),
         summary="Create a short before/after video: a wipe, or a vertical one for phones",
     )
-    def compare(number: str, user: User, body: JsonBody) -> dict[str, Any]:
-        way = body.get("way")
-        if way not in LAYOUTS:
-            raise ConfigError(f"way must be one of {', '.join(LAYOUTS)}, got {way!r}")
-        return service.start_job_task(user, number, way).as_json()
+    def compare(
+        number: str, user: User, body: Annotated[_ComparisonBody, Depends(_ComparisonBody.read)]
+    ) -> dict[str, Any]:
+        return service.start_job_task(user, number, body.way).as_json()
 
     @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
     def comparison(number: str, way: str, user: User) -> FileResponse:

@@ -1,18 +1,21 @@
-"""Request parsing and file responses that the routes share, and the OpenAPI schemas of request bodies.
+"""The request bodies and file responses that the routes share.
 
-FastAPI can't derive those schemas, because the routes parse the bodies themselves.
+FastAPI's own parsing has no size limit, and needs a content type that `curl -d` doesn't send. So a route
+takes its body from `Depends(Model.read)`, and documents it with `Model.openapi()`.
 """
 
 from __future__ import annotations
 
 import json
 import math
+from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, ClassVar, Self
 from urllib.parse import quote
 
 from fastapi import Depends
+from pydantic import BaseModel, Field, ValidationError
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
 
@@ -31,14 +34,6 @@ async def _user_of(request: Request) -> str:  # FastAPI would run a synchronous 
 
 User = Annotated[str, Depends(_user_of)]
 """The name of the requesting user, as the access control middleware has set it."""
-
-
-async def _read_json(request: Request) -> dict[str, Any]:
-    return json_object(await read_body(request, _MAX_JSON_BYTES))
-
-
-JsonBody = Annotated[dict[str, Any], Depends(_read_json)]
-"""The body as a small JSON object. A route that takes it needn't be asynchronous, and then gets a thread."""
 
 
 async def read_body(request: Request, max_bytes: int) -> bytes:
@@ -60,13 +55,6 @@ def json_object(text: str | bytes, name: str = "the body") -> dict[str, Any]:
     if not isinstance(values, dict):
         raise ConfigError(f"{name} must be a JSON object")
     return values
-
-
-def parse_time(value: object, name: str = "at") -> float:
-    """Validate a time in seconds."""
-    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 1e6:
-        raise ConfigError(f"{name} must be a time in seconds, got {value!r}")
-    return float(value)
 
 
 _INLINE_TYPES = {
@@ -104,11 +92,7 @@ def _schema(option: Option) -> dict[str, Any]:
     return schema | {"description": option.help}
 
 
-SECONDS = {"type": "number", "minimum": 0}
-SOURCE = {"type": "string", "description": "the name of an upload (`upload:…`), or a path inside a --folder"}
 TEXT = {"type": "string"}
-FLAG = {"type": "boolean"}
-SOURCES = {"type": "array", "items": SOURCE, "description": "names of sources"}
 JOB_OPTIONS: dict[str, Any] = {
     field.name: _schema(OPTIONS[field.name]) for field in fields(Choices) if field.name in OPTIONS
 } | {
@@ -134,15 +118,56 @@ JOB_OPTIONS: dict[str, Any] = {
 }
 
 
-def json_body(required: dict[str, Any], optional: dict[str, Any] | None = None) -> dict[str, Any]:
-    """Return the `openapi_extra` of a route whose body is a JSON object with these fields."""
-    schema = {"type": "object", "required": list(required), "properties": required | (optional or {})}
-    return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
+Seconds = Annotated[float, Field(ge=0, le=1e6)]
+Flag = Annotated[bool, Field(strict=False)]
 
 
-def job_body(**optional: dict[str, Any]) -> dict[str, Any]:
-    """Like `json_body`, for a source, these other fields, and the options of a job."""
-    return json_body({"source": SOURCE}, optional | JOB_OPTIONS)
+class Body(BaseModel, strict=True, extra="allow"):
+    """A small JSON object. A route that takes one needn't be asynchronous, and then gets a thread."""
+
+    option_schemas: ClassVar[Mapping[str, Any]] = {}
+    """The schemas of further fields, which the product's own settings validate."""
+
+    @classmethod
+    async def read(cls, request: Request) -> Self:
+        """Parse a request; raise `ConfigError` if it is invalid."""
+        try:
+            return cls.model_validate(json_object(await read_body(request, _MAX_JSON_BYTES)))
+        except ValidationError as exc:
+            raise ConfigError(describe_errors(exc.errors())) from exc
+
+    @classmethod
+    def openapi(cls) -> dict[str, Any]:
+        """The `openapi_extra` of a route that takes this body."""
+        schema = cls.model_json_schema()
+        schema["properties"] |= cls.option_schemas
+        return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
+
+    @property
+    def options(self) -> dict[str, Any]:
+        """The further fields."""
+        return self.model_extra or {}
+
+
+class JobBody(Body):
+    """A source, and the options of a job."""
+
+    option_schemas = JOB_OPTIONS
+    source: str = Field(description="the name of an upload (`upload:…`), or a path inside a --folder")
+
+    def choices(self) -> Choices:
+        return Choices.from_json(self.options)
+
+
+class FrameBody(JobBody):
+    """A frame of a source, and the options of a job."""
+
+    at: Seconds = 0
+
+
+def describe_errors(errors: Sequence[Mapping[str, Any]]) -> str:
+    """Join pydantic's errors into one line."""
+    return ", ".join(f"{'.'.join(map(str, error['loc']))}: {error['msg']}" for error in errors)
 
 
 def file_body() -> dict[str, Any]:

@@ -8,10 +8,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from fastapi import APIRouter, Request
+from fastapi import APIRouter, Depends, Request
 from fastapi.responses import Response
+from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.engine.resume.model_files import allow_face_models
@@ -21,25 +22,21 @@ from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, re
 from scenivid.notes import note_code
 from scenivid.pixels import interleave
 from scenivid.ui.api.messages import (
-    FLAG,
     JOB_OPTIONS,
-    SECONDS,
-    SOURCE,
-    TEXT,
-    JsonBody,
+    Flag,
+    FrameBody,
+    JobBody,
+    Seconds,
     User,
     attachment,
     file_body,
     inline_file,
-    job_body,
-    json_body,
     json_object,
-    parse_time,
     read_body,
 )
 from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
-from scenivid.ui.service import UiService, split_request
+from scenivid.ui.service import UiService
 from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders
@@ -49,21 +46,47 @@ from scenivid.ui.work.propagation import PROPAGATION_OPTIONS
 
 _SIZES = ("thumbnail", "small", "whole", "background")
 """Flags that select another size or priority of a still; see `StillRenderer.still`."""
-_WAIT = SECONDS | {
-    "description": "seconds to wait for the analysis of the shot up to this frame. If the header"
-    " Scenivid-Lead-In is below 1, sky and exposure are provisional: repeat the request to continue."
-}
+_PAINTED_OPTIONS = {name: JOB_OPTIONS[name] for name in ("painted", *PROPAGATION_OPTIONS)}
 _MAX_CAMERA_BYTES = 2**21
 
 
+class _StillBody(JobBody):
+    at: Seconds | None = None
+    before: Flag = False
+    wait: Seconds = Field(
+        LEAD_IN_WAIT_S,
+        description="seconds to wait for the analysis of the shot up to this frame. If the header"
+        " Scenivid-Lead-In is below 1, sky and exposure are provisional: repeat the request to continue.",
+    )
+    thumbnail: Flag = False
+    small: Flag = False
+    whole: Flag = False
+    background: Flag = False
+
+
+class _TaskBody(FrameBody):
+    watched: Flag = False
+
+
+class _PreviewBody(_TaskBody):
+    draft: Flag = False
+
+
+class _PaintedBody(_TaskBody):
+    option_schemas = _PAINTED_OPTIONS
+
+
+class _CastBody(JobBody):
+    point: str | None = Field(None, description="one more face to identify, as X%,Y%@TIME")
+
+
 def _start_task(
-    user: str, body: dict[str, Any], service: UiService, start: Callable[..., BackgroundTask]
+    user: str, body: _TaskBody, service: UiService, start: Callable[..., BackgroundTask]
 ) -> dict[str, Any]:
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
-    fields, choices = split_request(body, ("source", "at", "watched"))
-    at = parse_time(fields.get("at", 0))
-    source = service.sources.find(user, fields["source"], choices)
-    return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
+    choices = body.choices()
+    source = service.sources.find(user, body.source, choices)
+    return service.task_json(start(user, source, body.at, choices, body.watched))
 
 
 def add_previews(router: APIRouter, service: UiService) -> None:
@@ -83,22 +106,22 @@ def add_previews(router: APIRouter, service: UiService) -> None:
 
     @router.post(
         "/stills",
-        openapi_extra=job_body(at=SECONDS, before=FLAG, wait=_WAIT, **dict.fromkeys(_SIZES, FLAG)),
+        openapi_extra=_StillBody.openapi(),
         summary="Stylize one frame (JPEG); `before` returns the source frame",
     )
-    async def still(user: User, body: JsonBody) -> Response:
-        fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
-        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices)
-        at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(source.find_poster_time)
+    async def still(user: User, body: Annotated[_StillBody, Depends(_StillBody.read)]) -> Response:
+        choices = body.choices()
+        source = await run_in_threadpool(service.sources.find, user, body.source, choices)
+        at = await run_in_threadpool(source.find_poster_time) if body.at is None else body.at
         files = await run_in_threadpool(service.files, user, choices)
-        sizes = {name: bool(fields.get(name)) for name in _SIZES}
-        wait_s = min(parse_time(fields.get("wait", LEAD_IN_WAIT_S), "wait"), LEAD_IN_WAIT_S)
+        sizes = {name: getattr(body, name) for name in _SIZES}
+        wait_s = min(body.wait, LEAD_IN_WAIT_S)
         future = service.stills.submit(user, source, at, choices, files=files, wait_s=wait_s, **sizes)
         rendered = await asyncio.wrap_future(future)
-        if not (fields.get("before") or sizes["thumbnail"] or sizes["small"] or sizes["background"]):
+        if not (body.before or body.thumbnail or body.small or body.background):
             service.warm_up(source, at, choices, files)
         notes = [strip_folders(note, *(path.parent for path in files.values())) for note in rendered.notes]
-        content = rendered.before if fields.get("before") else rendered.after
+        content = rendered.before if body.before else rendered.after
         codes = [note_code(note) for note in notes]
         headers = {
             "Scenivid-Notes": json.dumps(notes),
@@ -122,9 +145,9 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.get(
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"
     )
-    def cuts(source: str, start: float, end: float, user: User) -> dict[str, list[float]]:
+    def cuts(source: str, start: Seconds, end: Seconds, user: User) -> dict[str, list[float]]:
         file = service.sources.find(user, source, Choices())
-        return {"cuts": cuts_between(file, parse_time(start), parse_time(end))}
+        return {"cuts": cuts_between(file, start, end)}
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
     def recent_still(token: str, which: str, user: User) -> Response:
@@ -135,11 +158,11 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/previews",
         status_code=202,
-        openapi_extra=job_body(at=SECONDS, watched=FLAG, draft=FLAG),
+        openapi_extra=_PreviewBody.openapi(),
         summary="Start a five-second preview with and without deflickering",
     )
-    def preview(user: User, body: JsonBody) -> dict[str, Any]:
-        start = partial(service.start_preview, draft=bool(body.pop("draft", False)))
+    def preview(user: User, body: Annotated[_PreviewBody, Depends(_PreviewBody.read)]) -> dict[str, Any]:
+        start = partial(service.start_preview, draft=body.draft)
         return _start_task(user, body, service, start)
 
     @router.get("/previews/{number}", summary="Get the status of a preview or another background task")
@@ -169,37 +192,35 @@ def add_previews(router: APIRouter, service: UiService) -> None:
 
     @router.post(
         "/faces",
-        openapi_extra=job_body(at=SECONDS),
+        openapi_extra=FrameBody.openapi(),
         summary="Find the faces in a frame, for `character` and `keep_face`",
     )
-    def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
-        fields, choices = split_request(body, ("source", "at"))
-        source = service.sources.find(user, fields["source"], choices)
-        return service.stills.faces(
-            source, parse_time(fields.get("at", 0)), choices, service.files(user, choices)
-        )
+    def find_faces(user: User, body: Annotated[FrameBody, Depends(FrameBody.read)]) -> list[dict[str, Any]]:
+        choices = body.choices()
+        source = service.sources.find(user, body.source, choices)
+        return service.stills.faces(source, body.at, choices, service.files(user, choices))
 
     @router.post(
         "/cast",
-        openapi_extra=job_body(point=TEXT | {"description": "one more face to identify, as X%,Y%@TIME"}),
+        openapi_extra=_CastBody.openapi(),
         summary="List the people of a source; while `people` is null, repeat the request",
     )
-    def list_cast(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source", "point"))
-        source = service.sources.find(user, fields["source"], choices)
-        if fields.get("point") is not None:
-            choices = add_point(choices, fields["point"])
+    def list_cast(user: User, body: Annotated[_CastBody, Depends(_CastBody.read)]) -> dict[str, Any]:
+        choices = body.choices()
+        source = service.sources.find(user, body.source, choices)
+        if body.point is not None:
+            choices = add_point(choices, body.point)
         return {"people": service.stills.cast(source, choices, service.files(user, choices))}
 
     @router.get(
         "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"
     )
-    def export_frame(source: str, user: User, at: float = 0.0, options: str | None = None) -> Response:
+    def export_frame(source: str, user: User, at: Seconds = 0.0, options: str | None = None) -> Response:
         choices = Choices() if options is None else Choices.from_json(json_object(options, "options"))
         file = service.sources.find(user, source, choices)
         path, reading = file.path, file.reading
         settings = StylizeSettings(deinterlace=reading.deinterlace, fps=reading.rate_hz, order=reading.order)
-        image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), settings)
+        image = read_frame(path, exact_time(at) or Fraction(0), settings)
         if options is not None:
             stylized = service.stills.lossless(file, at, choices, service.files(user, choices))
             image = replace(image, image=resize_image(interleave(stylized.array[0]), image.image.shape[:2]))
@@ -209,15 +230,8 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/painted",
         status_code=202,
-        openapi_extra=json_body(
-            {"source": SOURCE, "painted": JOB_OPTIONS["painted"]},
-            {
-                "at": SECONDS,
-                **{name: JOB_OPTIONS[name] for name in PROPAGATION_OPTIONS},
-                "watched": FLAG,
-            },
-        ),
+        openapi_extra=_PaintedBody.openapi(),
         summary="Propagate painted keyframes; stills and previews are available once `followed` is true",
     )
-    def propagate(user: User, body: JsonBody) -> dict[str, Any]:
+    def propagate(user: User, body: Annotated[_PaintedBody, Depends(_PaintedBody.read)]) -> dict[str, Any]:
         return _start_task(user, body, service, service.start_propagation)

@@ -2,21 +2,32 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Depends
+from pydantic import Field
 
 from scenivid.errors import ConfigError
 from scenivid.keyframes.sheets.prompts import FRAME_PROMPTS, SHEET_PROMPTS
 from scenivid.options import MAX_SUGGESTED
-from scenivid.ui.api.messages import SECONDS, SOURCE, SOURCES, JsonBody, User, json_body, parse_time
-from scenivid.ui.service import UiService, split_request
+from scenivid.ui.api.messages import JOB_OPTIONS, JobBody, Seconds, User
+from scenivid.ui.service import UiService
 
-_TRIM = {"start": SECONDS, "duration": SECONDS}
-_IMAGES = SOURCES | {"description": "uploads with redrawn sheets or single frames"}
-_LIKELY = {"type": "array", "items": SECONDS, "description": "times of the single frames that were exported"}
-_SAVED = _LIKELY | {"description": "the same, the latest first, but images of their scene are bound to them"}
-_COUNT = {"type": "integer", "minimum": 1, "maximum": MAX_SUGGESTED, "description": "the number of panels"}
+_TRIM = {name: JOB_OPTIONS[name] for name in ("start", "duration")}
+_IMAGES = JOB_OPTIONS["painted"] | {"description": "uploads with redrawn sheets or single frames"}
+
+
+class _SheetsBody(JobBody):
+    option_schemas = _TRIM
+    count: int | None = Field(None, ge=1, le=MAX_SUGGESTED, description="the number of panels")
+
+
+class _KeyframesBody(JobBody):
+    option_schemas = _TRIM | {"painted": _IMAGES}
+    likely: list[Seconds] = Field([], description="times of the single frames that were exported")
+    saved: list[Seconds] = Field(
+        [], description="the same, the latest first, but images of their scene are bound to them"
+    )
 
 
 def add_round_trip(router: APIRouter, service: UiService) -> None:
@@ -33,35 +44,24 @@ def add_round_trip(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/sheets",
         status_code=202,
-        openapi_extra=json_body({"source": SOURCE}, _TRIM | {"count": _COUNT}),
+        openapi_extra=_SheetsBody.openapi(),
         summary="Start putting a video's key poses on sheets; the finished task lists them as `sheets`",
     )
-    def sheets(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source", "count"))
-        source = service.sources.find(user, fields["source"], choices)
-        count = fields.get("count")
-        if count is not None and not (type(count) is int and 1 <= count <= MAX_SUGGESTED):
-            raise ConfigError(f"count must be an integer from 1 to {MAX_SUGGESTED}, got {count!r}")
-        return service.task_json(service.start_round_trip(user, "sheets", source, choices, count=count))
+    def sheets(user: User, body: Annotated[_SheetsBody, Depends(_SheetsBody.read)]) -> dict[str, Any]:
+        choices = body.choices()
+        source = service.sources.find(user, body.source, choices)
+        return service.task_json(service.start_round_trip(user, "sheets", source, choices, count=body.count))
 
     @router.post(
         "/keyframes",
         status_code=202,
-        openapi_extra=json_body(
-            {"source": SOURCE, "painted": _IMAGES}, _TRIM | {"likely": _LIKELY, "saved": _SAVED}
-        ),
+        openapi_extra=_KeyframesBody.openapi(),
         summary="Start finding the frames of painted images; the finished task lists them as `located`",
     )
-    def locate(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source", "likely", "saved"))
-        source = service.sources.find(user, fields["source"], choices)
+    def locate(user: User, body: Annotated[_KeyframesBody, Depends(_KeyframesBody.read)]) -> dict[str, Any]:
+        choices = body.choices()
+        source = service.sources.find(user, body.source, choices)
         if not choices.painted:
             raise ConfigError("painted must be a list of uploads")
-        times = {name: _parse_times(fields.get(name, []), name) for name in ("likely", "saved")}
+        times = {"likely": body.likely, "saved": body.saved}
         return service.task_json(service.start_round_trip(user, "locating", source, choices, **times))
-
-
-def _parse_times(times: object, name: str) -> list[float]:
-    if not isinstance(times, list):
-        raise ConfigError(f"{name} must be a list of times in seconds, got {times!r}")
-    return [parse_time(time, name) for time in times]

@@ -4,25 +4,20 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from typing import Any
+from typing import Annotated, Any
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Depends
 from fastapi.responses import FileResponse, Response
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.ui import saved_styles
-from scenivid.ui.api.messages import (
-    SECONDS,
-    TEXT,
-    JsonBody,
-    User,
-    attachment,
-    inline_file,
-    job_body,
-    parse_time,
-)
-from scenivid.ui.service import UiService, split_request
+from scenivid.ui.api.messages import FrameBody, User, attachment, inline_file
+from scenivid.ui.service import UiService
 from scenivid.ui.storage import clean_name
+
+
+class _StyleBody(FrameBody):
+    name: str | None = None
 
 
 def add_saved_styles(router: APIRouter, service: UiService) -> None:
@@ -36,19 +31,18 @@ def add_saved_styles(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/looks",
         status_code=201,
-        openapi_extra=job_body(at=SECONDS, name=TEXT),
+        openapi_extra=_StyleBody.openapi(),
         summary="Save a style: a name, options, and the frame for its thumbnail",
     )
-    async def save(user: User, body: JsonBody) -> dict[str, Any]:
-        fields, choices = split_request(body, ("source", "at", "name"))
-        at = parse_time(fields.get("at", 0))
-        source = await run_in_threadpool(service.sources.find, user, fields["source"], choices)
+    async def save(user: User, body: Annotated[_StyleBody, Depends(_StyleBody.read)]) -> dict[str, Any]:
+        choices = body.choices()
+        source = await run_in_threadpool(service.sources.find, user, body.source, choices)
         choices = replace(choices, mask=None, quality=None)  # these are not part of a style
         files = await run_in_threadpool(service.files, user, choices)
         still = await asyncio.wrap_future(
-            service.stills.submit(user, source, at, choices, small=True, files=files)
+            service.stills.submit(user, source, body.at, choices, small=True, files=files)
         )
-        name = str(fields.get("name") or "")
+        name = body.name or ""
         saved = await run_in_threadpool(saved_styles.save, storage, user, name, choices, still.after)
         return saved.as_json()
 

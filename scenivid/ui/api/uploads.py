@@ -7,16 +7,17 @@ import shutil
 from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import anyio
-from fastapi import APIRouter, Request
+from fastapi import APIRouter, Depends, Request
 from fastapi.responses import JSONResponse, Response
+from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
-from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, User, file_body, inline_file, json_body
+from scenivid.ui.api.messages import Body, Flag, User, file_body, inline_file
 from scenivid.ui.disk import in_use
 from scenivid.ui.service import UiService
 from scenivid.ui.sources import PART
@@ -27,6 +28,12 @@ RESERVED_BYTES = 2**28
 _KEYFRAME_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".avif", ".tif", ".tiff", ".bmp")
 _MAX_KEYFRAME_BYTES = 10**8
 """Size limit of a painted keyframe; an 8K frame as PNG is smaller."""
+
+
+class _UploadBody(Body):
+    name: str
+    size: int = Field(ge=0, description="bytes")
+    painting: Flag = False
 
 
 @dataclass(frozen=True)
@@ -63,20 +70,15 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/uploads",
         status_code=201,
-        openapi_extra=json_body(
-            {"name": TEXT, "size": {"type": "integer", "minimum": 1, "description": "bytes"}},
-            {"painting": FLAG},
-        ),
+        openapi_extra=_UploadBody.openapi(),
         summary="Start a resumable upload; fails if there is no disk space for it",
     )
-    def start(user: User, body: JsonBody) -> dict[str, Any]:
-        name, size = body.get("name"), body.get("size")
-        if not isinstance(name, str):
-            raise ConfigError("name and size (in bytes) are required")
-        if body.get("painting"):
+    def start(user: User, body: Annotated[_UploadBody, Depends(_UploadBody.read)]) -> dict[str, Any]:
+        name, size = body.name, body.size
+        if body.painting:
             _check_keyframe(name, size)
-        if isinstance(size, bool) or not isinstance(size, int) or size <= 0:
-            raise ConfigError(f"size must be a positive number of bytes, got {size!r}: is the file empty?")
+        if size == 0:
+            raise ConfigError("size must be a positive number of bytes, got 0: is the file empty?")
         _check_disk_space(storage, user, size)
         source, part = sources.begin_upload(user, name)
         part = part.with_suffix(f".{size}{PART}")
@@ -187,12 +189,12 @@ async def _receive(
         raise OutputError(f"the file can't be stored: {exc.strerror or exc}") from exc
 
 
-def _check_keyframe(name: str, size: object) -> None:
+def _check_keyframe(name: str, size: int) -> None:
     """Raise `ConfigError` unless the name and the size are plausible for a painted keyframe."""
     title = clean_name(name)
     if not title.lower().endswith(_KEYFRAME_SUFFIXES):
         raise ConfigError(f"{title} is not an image: save the painted keyframe as PNG or JPEG")
-    if isinstance(size, int) and size > _MAX_KEYFRAME_BYTES:
+    if size > _MAX_KEYFRAME_BYTES:
         limit = _format_size(_MAX_KEYFRAME_BYTES)
         raise ConfigError(
             f"{title} is {_format_size(size)}; a keyframe may be at most {limit}: save it as JPEG"
