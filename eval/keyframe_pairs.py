@@ -37,7 +37,7 @@ from PIL import Image
 from programs import HERE, Program
 
 from scenivid import StylizeSettings, stylize
-from scenivid.bench.baselines import ResourceUsage
+from scenivid.cli.bench.baselines import ResourceUsage
 from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import pair_flow
 from scenivid.imaging.planes import cv

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import imageio_ffmpeg
 
-from scenivid.bench.baselines import ResourceUsage, measure_command
+from scenivid.cli.bench.baselines import ResourceUsage, measure_command
 
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3

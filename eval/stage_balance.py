@@ -23,7 +23,7 @@ from unittest.mock import patch
 from lock_share import LockShare
 
 from scenivid import StylizeSettings
-from scenivid.bench.baselines import time_ffmpeg
+from scenivid.cli.bench.baselines import time_ffmpeg
 from scenivid.effects.turns import Turn
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain

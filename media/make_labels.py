@@ -7,7 +7,7 @@ import sys
 
 from PIL import Image, ImageDraw, ImageFont
 
-from scenivid.video.labels import CELL_HEIGHT_PX, CELL_WIDTH_PX, EM_PX, LETTERING, TEXTS
+from scenivid.exports.labels import CELL_HEIGHT_PX, CELL_WIDTH_PX, EM_PX, LETTERING, TEXTS
 
 _FONT_INDEX = {"zh": 2}
 """Simplified Chinese in the collection. The other languages take its first font, the Japanese one."""

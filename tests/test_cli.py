@@ -115,8 +115,8 @@ def test_the_examples_work_that_the_base_installation_cannot_run(
         request.getfixturevalue("fixed_memory_estimate")
         request.getfixturevalue("zero_weights")
     if words[0] == "bench":
-        monkeypatch.setattr("scenivid.bench.measure.SIZES", ((64, 96),))
-        monkeypatch.setattr("scenivid.bench.baselines._MATRIX_SIDE", 64)
+        monkeypatch.setattr("scenivid.cli.bench.measure.SIZES", ((64, 96),))
+        monkeypatch.setattr("scenivid.cli.bench.baselines._MATRIX_SIDE", 64)
     if words[:2] == ["styles", "learn"]:
         request.getfixturevalue("short_learning")
     if "--minutes" in words:

@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError
+from scenivid.exports.compare import SHAPES, compare
 from scenivid.exports.framing import follow_person
+from scenivid.exports.labels import TEXTS
 from scenivid.progress import Meter
-from scenivid.video.compare import SHAPES, compare
 from scenivid.video.container import is_pipe
-from scenivid.video.labels import TEXTS
 
 CHOICES = {
     "shape": tuple(SHAPES),

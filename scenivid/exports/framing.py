@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from scenivid.exports.compare import CENTRE, Focus, Framing
+from scenivid.exports.frame_pairs import display_frames
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
@@ -18,8 +20,6 @@ from scenivid.perception.people_parser import ANIMAL, GLASSES, HAT, people_parse
 from scenivid.pixels import Pixels
 from scenivid.progress import Meter
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
-from scenivid.video.compare import CENTRE, Focus, Framing
-from scenivid.video.frame_pairs import display_frames
 from scenivid.video.reading.reader import VideoReader
 
 _INTERVAL_S = 0.25

@@ -5,6 +5,7 @@ from __future__ import annotations
 from fractions import Fraction
 from pathlib import Path
 
+from scenivid.exports.compare import Focus, compare_frames
 from scenivid.exports.export import Export
 from scenivid.exports.framing import follow_person
 from scenivid.machine.paths import cached_by_file
@@ -14,7 +15,6 @@ from scenivid.ui.choices import exact_time
 from scenivid.ui.images import encode_jpeg, small_frame
 from scenivid.ui.sources import poster_at
 from scenivid.ui.work.jobs import UiJob
-from scenivid.video.compare import Focus, compare_frames
 from scenivid.video.open import open_video
 from scenivid.video.reading.settings import ReadSettings
 

@@ -248,7 +248,7 @@ def test_a_tilde_stands_for_the_home_folder(home, parsed, monkeypatch):
 
 
 def test_a_file_that_notepad_has_misnamed_is_pointed_out(home, parsed, capsys):
-    from scenivid.doctor.installation import _defaults
+    from scenivid.cli.doctor.installation import _defaults
 
     (home / "config.toml.txt").write_text('style = "cel"')
     assert _run("stylize", "in.mp4", "out.mp4") == 0

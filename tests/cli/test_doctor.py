@@ -12,7 +12,7 @@ import pytest
 import torch
 
 from scenivid.cli import main
-from scenivid.doctor.installation import Finding, _onnx_runtime, run_checks
+from scenivid.cli.doctor.installation import Finding, _onnx_runtime, run_checks
 from scenivid.video.writing.encoding import hardware
 
 
@@ -39,7 +39,7 @@ def test_extras_are_looked_for_and_only_imported_when_asked(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setitem(sys.modules, "onnx", None)  # its import fails
-    monkeypatch.setattr("scenivid.doctor.installation.find_spec", lambda name: object())
+    monkeypatch.setattr("scenivid.cli.doctor.installation.find_spec", lambda name: object())
     monkeypatch.setattr(metadata, "version", _here)
     expected = ["onnx; extra == 'onnx'", "nothing-at-all; extra == 'more'"]
     quick = _examine(monkeypatch, expected)

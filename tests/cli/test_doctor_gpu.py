@@ -9,9 +9,9 @@ import imageio_ffmpeg
 import pytest
 
 from scenivid.cli import main
+from scenivid.cli.doctor import gpu, gpu_checks
+from scenivid.cli.doctor.gpu_checks import Check, CheckIncomplete, list_checks
 from scenivid.cluster.pool import InlinePool
-from scenivid.doctor import gpu, gpu_checks
-from scenivid.doctor.gpu_checks import Check, CheckIncomplete, list_checks
 from scenivid.errors import CheckpointError, InputError
 from scenivid.machine.lazy import torch
 

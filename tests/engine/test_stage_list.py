@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.bench.measure import BenchReport, StageTiming
+from scenivid.cli.bench.measure import BenchReport, StageTiming
 from scenivid.engine.build import Request, build
 from scenivid.engine.settings import StylizeSettings
 from scenivid.pixels import Clip

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import torch
 
-from scenivid.doctor.installation import run_checks
+from scenivid.cli.doctor.installation import run_checks
 from scenivid.errors import ConfigError
 from scenivid.machine import devices, nvidia
 from scenivid.machine.devices import resolve_device
@@ -109,7 +109,7 @@ def test_a_gpu_too_old_for_cuda_13_needs_torch_for_cuda_12(
     for name, value in {"is_available": True, "device_count": 1, "get_device_capability": (6, 1)}.items():
         monkeypatch.setattr(torch.cuda, name, lambda *_, value=value: value)
     monkeypatch.setattr(torch.cuda, "get_device_name", lambda _: "GTX 1080")
-    monkeypatch.setattr("scenivid.doctor.installation._packages", lambda thorough: iter(()))
+    monkeypatch.setattr("scenivid.cli.doctor.installation._packages", lambda thorough: iter(()))
     found = {finding.subject: finding for finding in run_checks()}["CUDA"]
     assert resolve_device("auto").type == device and found.ok == (device == "cuda")
     if device == "cpu":
@@ -139,7 +139,7 @@ def test_a_gpu_that_torch_cant_use_is_named_with_the_command(
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     with pytest.raises(ConfigError, match=f"RTX 4070 was found, .*{says}.*pip install .*/{build}"):
         resolve_device("cuda")
-    monkeypatch.setattr("scenivid.doctor.installation._packages", lambda thorough: iter(()))
+    monkeypatch.setattr("scenivid.cli.doctor.installation._packages", lambda thorough: iter(()))
     found = {finding.subject: finding for finding in run_checks()}["CUDA"]
     assert not found.ok and "RTX 4070, GeForce RTX 2080: not used" in found.text and build in found.text
 

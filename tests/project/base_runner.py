@@ -59,8 +59,8 @@ if __name__ == "__main__":
     with (
         share_networks(),
         patch("scenivid.ui.server.serve", serve_locally),
-        patch("scenivid.bench.measure.SIZES", ((64, 96),)),
-        patch("scenivid.bench.baselines._MATRIX_SIDE", 64),
+        patch("scenivid.cli.bench.measure.SIZES", ((64, 96),)),
+        patch("scenivid.cli.bench.baselines._MATRIX_SIDE", 64),
     ):
         for folder, kind, text in json.load(sys.stdin):
             os.chdir(folder)

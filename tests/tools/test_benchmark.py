@@ -11,7 +11,7 @@ from benchmarks import all_clips, results, speed
 from benchmarks.clips import CHOSEN, SAMPLE, TIMED, Clips, excerpt
 
 import scenivid
-from scenivid.bench.baselines import ResourceUsage
+from scenivid.cli.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
 from scenivid.video.tonemap import REFERENCE_WHITE
 

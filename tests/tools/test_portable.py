@@ -7,8 +7,8 @@ import sys
 
 from scripts import ROOT, load_script
 
-from scenivid.bench import monitor
 from scenivid.cli import browser
+from scenivid.cli.bench import monitor
 from scenivid.jit import precompile
 
 libraries = load_script("portable/libraries.py")

@@ -15,9 +15,9 @@ from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.cli import main
 from scenivid.engine.resume.work_folder import count_finished_frames, work_folder
 from scenivid.errors import ConfigError, InputError
+from scenivid.exports.compare import compare
 from scenivid.keyframes.prepare import _identify_decoding
 from scenivid.video import image_order
-from scenivid.video.compare import compare
 from scenivid.video.reading.images import stills
 from scenivid.video.reading.settings import ReadSettings
 

@@ -14,10 +14,10 @@ from video_infos import video_info
 
 from scenivid import FlickerSettings, evaluate_flicker, stylize
 from scenivid.engine import session
+from scenivid.exports.compare import compare
 from scenivid.pixels import Clip
 from scenivid.stages.shots import SegmentLengths
 from scenivid.video import describe
-from scenivid.video.compare import compare
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import open_video, probe
 from scenivid.video.tonemap import restore_hdr, tonemap, tonemap_reversibly

@@ -18,7 +18,7 @@ import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from scenivid.doctor.gpu import describe_system
+from scenivid.cli.doctor.gpu import describe_system
 from scenivid.errors import ConfigError
 
 ROOT = Path(__file__).resolve().parents[2]

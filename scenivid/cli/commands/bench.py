@@ -56,7 +56,7 @@ def command(
     quick: bool, repeats: int, clip: Path | None, plot_path: Path | None, as_json: bool, **options: Any
 ) -> None:
     """Benchmark each stage and whole runs from 640x360 to 3840x2160, and the machine's peak FLOP/s."""
-    from scenivid.bench.measure import bench, plot
+    from scenivid.cli.bench.measure import bench, plot
     from scenivid.engine.settings import StylizeSettings
     from scenivid.machine.processor import Processor
     from scenivid.progress import describe_duration

@@ -95,8 +95,8 @@ def command(
     first: Path, second: Path, output: Path, shape: str | None, crop: str | None, size: str, **options: Any
 ) -> None:
     """Write a before/after video that shows A and B side by side, with the height and audio of A."""
+    from scenivid.exports.compare import compare
     from scenivid.exports.export import Export, write_export
-    from scenivid.video.compare import compare
 
     if len(chosen := [f"--{name}" for name in ("stacked", "wipe", "alone") if options[name]]) > 1:
         raise click.UsageError(f"{chosen[0]} can't be combined with {chosen[1]}")

@@ -12,7 +12,7 @@ from scenivid.cli import terminal
 from scenivid.cli.command import Command
 
 if TYPE_CHECKING:
-    from scenivid.doctor import Finding
+    from scenivid.cli.doctor import Finding
 
 _COLOURS = {"ok": "green", "missing": "yellow", "fix": "red"}
 
@@ -32,7 +32,7 @@ def command(context: click.Context, folders: tuple[Path, ...], thorough: bool, g
 
     Also lists temporary files that killed runs have left under each FOLDER (default: the current one).
     """
-    from scenivid.doctor import run_checks
+    from scenivid.cli.doctor import run_checks
 
     if gpu:
         if folders:
@@ -51,8 +51,8 @@ def command(context: click.Context, folders: tuple[Path, ...], thorough: bool, g
 
 def _test_gpu() -> bool:
     """Print each result as soon as it is known, and return whether all checks have passed."""
-    from scenivid.doctor.gpu import describe_system, run_gpu_checks
-    from scenivid.doctor.gpu_checks import list_checks
+    from scenivid.cli.doctor.gpu import describe_system, run_gpu_checks
+    from scenivid.cli.doctor.gpu_checks import list_checks
     from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 
     system = describe_system()

@@ -16,6 +16,7 @@ from torch import Tensor
 
 from scenivid.engine.run import stylize
 from scenivid.engine.settings import StylizeSettings
+from scenivid.exports.compare import compare
 from scenivid.imaging.geometry import warp_affine
 from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
@@ -44,7 +45,6 @@ from scenivid.training.style.drawn import base_file
 from scenivid.training.style.stills import style_function
 from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE
-from scenivid.video.compare import compare
 
 _log = logging.getLogger(__name__)
 

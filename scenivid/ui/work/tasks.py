@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import Cancelled, ScenividError, one_line
+from scenivid.exports.compare import compare
 from scenivid.exports.export import Export, write_export
 from scenivid.machine import atomic
 from scenivid.progress import Meter, ProgressState
@@ -21,7 +22,6 @@ from scenivid.ui.work.propagation import propagate_keyframes
 from scenivid.ui.work.round_trip import locate_images, make_sheets
 from scenivid.ui.work.views import make_views
 from scenivid.ui.work.warm_up import warm_up
-from scenivid.video.compare import compare
 
 LAYOUTS = ("wipe", "upright")
 """The API's names for `scenivid compare --wipe` and its vertical form, which also name the videos."""

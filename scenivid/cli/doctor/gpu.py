@@ -18,10 +18,10 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Literal
 
-from scenivid.bench.measure import describe_machine
+from scenivid.cli.bench.measure import describe_machine
+from scenivid.cli.doctor.gpu_checks import Check, CheckFailed, CheckIncomplete
 from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.cluster.processes import ProcessProvider
-from scenivid.doctor.gpu_checks import Check, CheckFailed, CheckIncomplete
 from scenivid.errors import Cancelled, ConfigError, DependencyError, first_line
 from scenivid.machine.devices import describe_unusable_gpu, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
@@ -37,7 +37,7 @@ _TIMEOUT_S = 600.0
 """A check that takes longer is assumed to hang. The first one may download weights and compile kernels."""
 _ERROR_CHARACTERS = 400
 """Enough for the sizes in PyTorch's out-of-memory message."""
-_PACKAGE = Path(__file__).parents[1]
+_PACKAGE = Path(__file__).parents[2]
 
 
 @dataclass(frozen=True)

@@ -13,8 +13,8 @@ import pytest
 from scenivid.cli import main
 from scenivid.engine.prestylized.matching import match_frames
 from scenivid.errors import ConfigError, InputError, OutputError
+from scenivid.exports.compare import compare
 from scenivid.pixels import to_float
-from scenivid.video.compare import compare
 from scenivid.video.open import open_video
 from scenivid.video.pairing import frame_times
 from scenivid.video.tonemap import tonemap

@@ -11,9 +11,9 @@ import psutil
 import pytest
 import torch
 
-from scenivid.bench import baselines, measure
-from scenivid.bench.baselines import ResourceUsage, make_clip, measure_command, time_ffmpeg
 from scenivid.cli import _run, main
+from scenivid.cli.bench import baselines, measure
+from scenivid.cli.bench.baselines import ResourceUsage, make_clip, measure_command, time_ffmpeg
 from scenivid.engine.settings import StylizeSettings
 from scenivid.video.open import open_video, probe
 

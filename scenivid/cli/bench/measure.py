@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import av
 
-from scenivid.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
+from scenivid.cli.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores

@@ -16,9 +16,9 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.errors import ConfigError, InputError
+from scenivid.exports.content_match import SLACK, ContentMatcher
 from scenivid.pixels import Pixels, convert_depth
 from scenivid.video.container import is_pipe
-from scenivid.video.content_match import SLACK, ContentMatcher
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.pairing import Edges, Pairing, frame_times, list_pairings, nearest

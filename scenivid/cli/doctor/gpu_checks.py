@@ -24,7 +24,7 @@ from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
-SAMPLE_CLIP = Path(__file__).parents[1] / "clip.mp4"
+SAMPLE_CLIP = Path(__file__).parents[2] / "clip.mp4"
 _TRAINING_STAGES = ("stylegan", "finetune", "pairs", "translator", "lite")
 """The stages of the `smoke` chain. Each reads the output of the one before it."""
 _TRAINING_STEPS = 2
