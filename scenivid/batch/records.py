@@ -127,7 +127,7 @@ def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: Styliz
     of_style = {"network", "grade", "textures", *unchanged}
     updated = {name: value for name, value in current.settings.items() if name in of_style}
     done = replace(done, settings={**done.settings, **updated})
-    return migration.has_flats(current) and not done.differences(current)
+    return bool(current.flats) and not done.differences(current)
 
 
 def write_record(path: Path, record: JobRecord) -> None:

@@ -95,6 +95,14 @@ class Fingerprint:
         """
         return replace(self, content=_content_digest(source.absolute(), self.state))
 
+    @property
+    def flats(self) -> float | None:
+        """`ModelCard.flats` of the style as it is today; None if it has no card, or no longer exists."""
+        try:
+            return card_of(str(self.settings.get("style"))).flats
+        except ScenividError:
+            return None
+
     def has_weights(self, digest: str | None) -> bool:
         """Whether the output was made with this model. A caller's own may be recorded by its class alone."""
         return self.settings.get("network") in (digest, digest and digest.partition(" ")[0])
@@ -180,7 +188,8 @@ def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
         case "sky_seed" | "sky_drift" | "sky_detect":
             return not before.get("sky")
         case "line_width" | "auto_exposure" | "layers":
-            return not before.get("faces") and _lacks_flats(current)
+            is_plain = current.flats == 0 and current.has_weights(weights_digest(current.settings["style"]))
+            return is_plain and not before.get("faces")
         case "tone_map":
             return has_only_source and _is_sdr(Path(current.source))
         case "hdr":
@@ -213,15 +222,6 @@ def _is_sdr(source: Path) -> bool:
     try:
         return not is_pipe(source) and not probe(source).color.hdr
     except ScenividError:  # the run reports it
-        return False
-
-
-def _lacks_flats(run: Fingerprint) -> bool:
-    """Whether the run uses its style's own model, and that is known to have no flats."""
-    style = str(run.settings.get("style"))
-    try:
-        return run.has_weights(weights_digest(style)) and card_of(style).flats == 0
-    except ScenividError:
         return False
 
 

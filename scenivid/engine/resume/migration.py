@@ -29,7 +29,6 @@ from scenivid.stages.shots import States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
-from scenivid.styles.zoo import card_of
 from scenivid.video.image_order import DEFAULT_READING, UNSIGNED
 from scenivid.video.open import probe
 
@@ -62,24 +61,6 @@ _LEARNED_KEYFRAMES = re.compile(r"[0-9a-f]{16,}\.safetensors")
 """The style of a `--painted` run in the releases that trained a network on the keyframes."""
 _STAGE_NAMES = {"flow": "analyse", "translate": "stylize", "steady": "deflicker", "between": "interpolate"}
 """The names under which earlier releases stored the states of stages, and today's."""
-_UNVERSIONED_RECORDS = 4
-"""The last `DRAWING_VERSION` that batch records didn't state."""
-_RELEASED_DIGESTS = {
-    "ceb99d7e915959272198": "458c63e11390a00f566a",  # cel
-    "5ec60abc73bf80f5f785": "649fc079befbddb09233",  # cel-5
-    "d077db27ece66a7403c2": "7051f25271cfade073d3",  # aozora
-    "5d2e7dae0a51069d8852": "a5b97b92555991d8ad38",  # aozora-5
-    "82a2e1f36a80f95c2e41": "c73328a6d1fa20e23ab7",  # gouache
-    "5401c0673d52ad955989": "348e8605bbca4e17d3f7",  # gouache-5
-}
-"""Maps the digests of built-in models whose cards were corrected to those that earlier runs recorded."""
-_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
-"""The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
-.npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
-_FLOW_INDEX = re.compile(r"[0-9a-f]{24}\.v8(?:\.[0-9a-f]{8})?\.npz")
-"""The same for releases that had only optical flow, with or without face models."""
-_METHOD_INDEX = re.compile(r"[0-9a-f]{24}\.v8\.method-[0-9a-f]{8}\.npz")
-"""The same for releases that choose between optical flow and cels."""
 
 
 def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -176,7 +157,9 @@ def find_outdated_feature(
     if _has_lost_its_index(previous, current):
         return "propagated keyframes"
     changed = changed_features(previous)
-    if "flats" in changed and (stylizer.card.flats if stylizer else _both_have_flats(previous, current)):
+    has_same_model = previous.has_weights(now.get("network"))
+    both_have_flats = current.flats and (has_same_model or previous.flats)
+    if "flats" in changed and (stylizer.card.flats if stylizer else both_have_flats):
         return "drew this style"
     effects = {name for name in changed if before.get(name) and now.get(name)}
     if effects & {"faces", "only"}:
@@ -185,11 +168,7 @@ def find_outdated_feature(
         return "painted skies"
     if "textures" in effects and probe(current.source).sample_aspect != 1:
         return "drew on non-square pixels"
-    if (
-        "onnx" in effects
-        and previous.has_weights(now.get("network"))
-        and _was_misread(str(now["style"]), previous)
-    ):
+    if "onnx" in effects and has_same_model and _was_misread(str(now["style"]), previous):
         return "ran this ONNX model"
     return None
 
@@ -199,23 +178,10 @@ def changed_features(run: Fingerprint) -> set[str]:
     return {name for name, since in _UNCHANGED_SINCE.items() if run.drawing < since}
 
 
-def has_flats(run: Fingerprint) -> bool:
-    """Whether the run's style has flats today. That includes `anime` from before it was based on `ink`."""
-    try:
-        return card_of(str(run.settings.get("style"))).flats > 0
-    except ScenividError:  # it has no model card, or no longer exists
-        return False
-
-
 def _former_order(drawing: int) -> str:
     if drawing < _DATES_READ_SINCE:
         return "name"
     return "time or name" if drawing == _DATES_READ_SINCE else DEFAULT_READING
-
-
-def _both_have_flats(previous: Fingerprint, current: Fingerprint) -> bool:
-    is_renamed = previous.has_weights(current.settings.get("network"))
-    return has_flats(current) and (is_renamed or has_flats(previous))
 
 
 def _was_misread(style: str, previous: Fingerprint) -> bool:
