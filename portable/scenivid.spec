@@ -12,7 +12,7 @@ libraries = runpy.run_path(str(Path(SPECPATH, "libraries.py")))  # noqa: F821
 PACKAGES = "scenivid", "openvino", "uvicorn", "rich"
 
 data, programs, modules = [], [], []
-for package in PACKAGES:
+for package in PACKAGES:  # with their .py files, in which `--resume` looks up the classes of a saved state
     for found, more in zip((data, programs, modules), collect_all(package), strict=True):
         found += more
 

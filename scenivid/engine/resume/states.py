@@ -40,6 +40,8 @@ _RENAMED_CLASSES = {
     "_Smoothed": "_SmoothedMoments",
 }
 """The names that earlier releases stored, and the current ones."""
+_DROPPED_CLASSES = {"scenivid.stages.overlays.tracking.OverlayTrack"}
+"""States of earlier releases that are read as None, so that their stage starts afresh, as after a cut."""
 
 
 def save_states(states: object, path: Path) -> None:
@@ -122,6 +124,8 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
         return [_unpack(item, tensors) for item in value["list"]]
     if "mapping" in value:
         return {key: _unpack(item, tensors) for key, item in value["mapping"]}
+    if value["class"] in _DROPPED_CLASSES:
+        return None
     fields = {key: _unpack(item, tensors) for key, item in value["fields"].items()}
     return _find_class(value["class"], set(fields))(**fields)
 

@@ -88,6 +88,12 @@ def test_a_class_that_an_earlier_release_stored_by_its_path_is_found(tmp_path, n
     assert isinstance(load_states(tmp_path / "s"), Handover)
 
 
+def test_the_overlays_of_an_earlier_release_are_found_afresh(tmp_path):
+    stored = {"class": "scenivid.stages.overlays.tracking.OverlayTrack", "fields": {"former": 1}}
+    save_file({}, tmp_path / "s", {"structure": json.dumps({"tuple": ["overlays", stored]})})
+    assert load_states(tmp_path / "s") == ("overlays", None)
+
+
 def test_every_dataclass_is_found_by_its_name_and_its_fields():
     """If this fails for two classes of one name, rename the newer one."""
     for package in states_file._PACKAGES:
