@@ -2,7 +2,7 @@
 
 Unlike `interpolator`, this comes after all effects, so a skipped frame costs little more than its flow. The
 source's flow doesn't follow painted clouds or drawn eyes, so the drawings have their own flow D. At the
-position p, from 0 to 1:
+position p in time, from 0 to 1:
 
     flow to the earlier drawing = f + p · (D − g)
 
@@ -17,12 +17,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from functools import cache
 
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import (
+    box_blur,
     gaussian_blur,
     gradient_magnitude,
     masked_means,
@@ -58,6 +60,11 @@ _INTACT = (0.8, 0.4)
 """Slope of the flow over which it changes from a tear to a deformation."""
 _TEAR_REACH = 6
 """Distance around a tear in which the flow is replaced."""
+_ERROR_WINDOW = (25, 25)
+"""Covers both places of a thing that the flow has lost. What jumps further is drawn."""
+_CONFIRMED = (0.5, 0.3)
+"""Ratio of the squared errors over which a torn flow comes to be kept. Erasing a lost ball only halves it."""
+_LEAST_ERROR = 1e-6
 _CHANGE_WINDOW = (5, 5)
 """About an eye, in pixels of the flow."""
 _REPEAT_NOISE = 0.15
@@ -71,6 +78,7 @@ class _Later:
     """The drawing that ends a gap."""
 
     image: Clip | StoredClip
+    time_s: Fraction
     steady: Plane
     """0 where its source shows something new, such as a digit or a flash, which must not appear early."""
     drawn: Plane
@@ -85,14 +93,14 @@ def draw_inbetweens(
     """Return the results of consecutive skipped frames. `following` is None at the end of a shot."""
     assert previous.result is not None
     earlier = previous.result
-    if not all(frame.choice and frame.choice.is_calm for frame in frames):
+    if not any(frame.choice and frame.choice.is_calm for frame in frames):
         search = _BUSY_SEARCH
     later = cache(lambda: None if following is None else _follow_drawings(search, earlier, following))
     results = []
-    for number, frame in enumerate(frames, 1):
+    for frame in frames:
         result = _repeat(frame, previous, following)
         if result is None:
-            result = _draw(frame, previous, later(), number / (len(frames) + 1)).as_clip(earlier)
+            result = _draw(frame, previous, later()).as_clip(earlier)
         results.append(replace(result, pts=frame.source.pts, durations=frame.source.durations))
     return results
 
@@ -123,14 +131,19 @@ def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) 
     steady = mean3(cv.erode(following.choice.match.likeness * (1 - following.choice.changes), None))
     drawn = lerp(filmed, np.stack(cv.split(found)), steady)
     drift = drawn - _fill_blanks(filmed, following.choice.frame)
-    return _Later(following.result, steady, drawn, drift * _find_intact(drift))
+    return _Later(following.result, following.source.pts[0], steady, drawn, drift * _find_intact(drift))
 
 
-def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) -> Canvas:
+def _draw(frame: Frame, previous: Frame, later: _Later | None) -> Canvas:
     assert previous.result is not None
-    back = _flow_to_earlier(frame, later, position)
-    out = _warp(Canvas.of(previous.result), back)
-    if later is not None:
+    back = _follow_source(frame, previous, is_last=later is None)
+    if later is None:
+        out = _warp(Canvas.of(previous.result), back)
+    else:
+        elapsed_s, gap_s = (time_s - previous.source.pts[0] for time_s in (frame.source.pts[0], later.time_s))
+        position = float(elapsed_s / max(gap_s, elapsed_s))
+        back += position * later.drift
+        out = _warp(Canvas.of(previous.result), back)
         _blend_later(out, later, back, position)
     if (fixed := _find_fixed(frame, back)) is not None:
         band = RowBand.around(fixed, out.size[0])
@@ -158,15 +171,21 @@ def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> No
     out.mix(other, evaluate(scale_and_add, alike, share, in_later * (1 - in_earlier)))
 
 
-def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Plane:
-    assert frame.choice and frame.choice.match
+def _follow_source(frame: Frame, previous: Frame, is_last: bool) -> Plane:
+    """f in the formula. Around a tear, it is replaced by its surroundings unless the source confirms it."""
+    assert frame.choice and frame.choice.match and previous.choice
     source, match = frame.choice.frame, frame.choice.match
-    if later is None:
-        flow = _fill_blanks(match.flow, source)
-    else:
-        flow = _fill_blanks(match.found, source) + position * later.drift
-    # In a calm frame, a tear is the edge of something that the flow does follow, such as a leg.
-    return flow if frame.choice.is_calm else _fill(flow, _find_intact(flow), _TEAR_REACH)
+    flow = _fill_blanks(match.flow if is_last else match.found, source)
+    if frame.choice.is_calm:
+        return flow
+    held = _fill(flow, _find_intact(flow), _TEAR_REACH)
+    warped = FlowSampler(held, held.shape[1:]).linear_planes(list(previous.choice.frame.rgb))
+    own_error, held_error = (_measure_error(source, one) for one in (match.moved, warped))
+    return np.asarray(lerp(held, flow, ramp(own_error / held_error, *_CONFIRMED)))
+
+
+def _measure_error(source: MotionFrame, warped: Plane) -> Plane:
+    return box_blur(np.square(source.rgb - warped).sum(0), _ERROR_WINDOW) + _LEAST_ERROR
 
 
 def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
