@@ -12,10 +12,10 @@ from scenivid.stages.analyse.stage import Schedule
 _BUSY_CORES = 8
 """Cores that a run with inbetweens keeps busy without `Schedule.matches_ahead`."""
 _DRAWING_RATES = {
-    "standard": DrawingRates(calm_hz=7.4, busy_hz=11.9, is_careful=True),
-    "draft": DrawingRates(calm_hz=5.5, busy_hz=9.5),
+    "standard": DrawingRates(calm_hz=7.4, max_lag_s=1 / 23.5, is_careful=True),
+    "draft": DrawingRates(calm_hz=5.5, max_lag_s=1 / 14.5),
 }
-"""For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""
+"""For a drawing with layers. The lags are 1/24 and 1/15 s. All values allow for rounded timestamps."""
 
 
 def choose_schedule(

@@ -214,8 +214,7 @@ def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
 def _content_reader(request: Request, plan: Plan) -> ContentReader:
     if _is_on_cuda(request, plan):
         return ContentReader(plan.format.size, overlays.cuda_overlay_network(request.device))
-    parser = host_parser(request, plan) if plan.schedule.rates else None
-    return ContentReader(plan.format.size, overlays.overlay_network(), parser, request.pixel_aspect)
+    return ContentReader(plan.format.size, overlays.overlay_network())
 
 
 def _is_on_cuda(request: Request, plan: Plan) -> bool:

@@ -63,7 +63,7 @@ class Frame:
     adjacent: FlowMatch | None = None
     """Its match in the previous frame, with `Schedule.matches_ahead`."""
     content: Content | None = None
-    """What the networks have seen in it for `choice`, until `FindOverlays`."""
+    """What the overlay network has seen in it for `choice`, until `FindOverlays`."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()

@@ -1,8 +1,10 @@
 """Which frames a drawing with layers skips, and how their inbetweens look."""
 
+import re
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
+from itertools import compress
 from unittest.mock import Mock, patch
 
 import cv2
@@ -12,12 +14,11 @@ from shots_clip import check_resumed_and_split_runs, make_video
 
 from scenivid import StylizeSettings
 from scenivid.engine import session
+from scenivid.engine.schedule import _DRAWING_RATES
 from scenivid.motion.dis import Dis, Effort
 from scenivid.perception.overlays import overlay_network
-from scenivid.perception.people_parser import SKIN
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
-from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.stage import Analyse, Schedule
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.frame import Frame
@@ -29,8 +30,9 @@ from scenivid.stages.shots import SegmentLengths, ShotTracker
 
 SIZE = 144, 256
 HAND = (255, 150, 60)
-STANDARD = DrawingRates(calm_hz=7.4, busy_hz=11.9, is_careful=True)
-DRAFT = DrawingRates(calm_hz=7.4, busy_hz=23)
+STANDARD, DRAFT = _DRAWING_RATES["standard"], _DRAWING_RATES["draft"]
+RATES_HZ = [Fraction(24000, 1001), 25, 30, 50, 60, 120]
+UNEVEN_MS = [0, 8, 16, 80, 90, 100, 133, 141, 200, 208, 216, 224, 232]
 
 
 def pan(offsets, seed=0):
@@ -43,66 +45,130 @@ def with_ball(images, colour=(255, 255, 255)):
     return [cv2.circle(one, (20 + 35 * n, 70), 5, colour, -1) for n, one in enumerate(images)]
 
 
-def with_shadow(images):
-    """A soft patch that jumps, so that the flow loses it."""
-    rows, columns = np.indices(SIZE)
-    patches = (np.exp(-np.square(np.hypot(columns - 20 - 35 * n, rows - 50) / 9)) for n in range(len(images)))
-    return [np.uint8(one * (1 - 0.7 * patch[..., None])) for one, patch in zip(images, patches, strict=True)]
+def with_crumb(images):
+    """A small thing that jumps, so that the flow loses it. Its colours are always nearby."""
+    for number, image in enumerate(images):
+        left = 20 + 7 * number
+        image[40:60] = 110
+        image[49:52, left : left + 3] = 200
+        image[42:44] = 200
+    return images
 
 
-def find_skin(rgb):
-    """A people parser for which all that is red is a hand."""
-    classes = np.zeros((15, *rgb.shape[:2]), np.float32)
-    classes[SKIN] = rgb[..., 0] - rgb[..., 2] > 0.6
-    return classes
+def with_ripples(images):
+    """A patch whose pattern is new in each frame, within the same range of colours."""
+    rng = np.random.default_rng(0)
+    for image in images:
+        image[20:50, 20:50] = rng.choice([60, 160], (15, 15, 1)).repeat(2, 0).repeat(2, 1)
+    return images
+
+
+def list_times(rate_hz, count):
+    if rate_hz == "variable":
+        return [Fraction(time_ms, 1000) for time_ms in UNEVEN_MS[:count]]
+    return [Fraction(number) / rate_hz for number in range(count)]
 
 
 def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None, rates=STANDARD):
     """Return D for each drawn frame and a dot for each inbetween, and the results. The style is a lookup."""
     backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker(lengths))
-    reader = ContentReader(SIZE, overlay_network(), find_skin)
+    reader = ContentReader(SIZE, overlay_network())
     analyse = Analyse(backend, Schedule("inbetweens", rates=rates), Dis(), Effort.SHARP, reader=reader)
     find_overlays = FindOverlays(reader)
     fill = FillGaps("interpolate", partial(draw_inbetweens, Dis(Effort.SHARP)))
     pattern = ""
     done = []
+    *times, end_s = list_times(rate_hz, len(images) + 1)
+    durations = np.diff([*times, end_s])
     for number, pair in enumerate(zip(images, drawings or images, strict=True)):
-        pts = (Fraction(number, rate_hz),)
-        source, drawing = (Clip(one.transpose(2, 0, 1)[None].copy(), pts, (), alpha) for one in pair)
+        timing = (times[number],), (durations[number],)
+        source, drawing = (Clip(one.transpose(2, 0, 1)[None].copy(), *timing, alpha) for one in pair)
         frame = find_overlays(analyse(Frame(source, number)))
         pattern += "." if frame.skipped else "D"
         done += fill(frame if frame.skipped else replace(frame, result=drawing))
     done += fill.flush()
-    assert [frame.result.pts[0] * rate_hz for frame in done] == list(range(len(images)))
+    assert [frame.result.pts[0] for frame in done] == times
     return pattern, np.float32([frame.result.array[0].transpose(1, 2, 0) for frame in done])
 
 
 @pytest.mark.parametrize(
-    ("rate_hz", "calm", "busy"),
-    [(10, "DDDDDD", "DDDDDD"), (24, "D..D..", "DDDDDD"), (30, "D...D.", "DDDDDD"), (50, "D...D.", "D.D.D.")],
+    ("rate_hz", "calm", "busy", "draft"),
+    [
+        (10, "DDDDDD", "DDDDDD", "DDDDDD"),
+        (Fraction(24000, 1001), "D..D..", "D.D.D.", "D.D.D."),
+        (30, "D...D.", "D.D.D.", "D..D.."),
+        (60, "D...D.", "D..D..", "D...D."),
+    ],
 )
-def test_the_frame_rate_and_the_motion_decide_what_is_drawn(rate_hz, calm, busy):
+def test_the_frame_rate_and_the_motion_decide_what_is_drawn(rate_hz, calm, busy, draft):
     assert run(pan(range(6)), rate_hz=rate_hz)[0] == calm
-    assert run(with_ball(pan(range(6))), rate_hz=rate_hz, rates=DRAFT)[0] == busy
+    assert run(with_crumb(pan([0] * 6)), rate_hz=rate_hz)[0] == busy
     assert run(with_ball(pan(range(6)), HAND), rate_hz=rate_hz)[0] == "DDDDDD"
+    assert run(with_ripples(pan([0] * 6)), rate_hz=rate_hz, rates=DRAFT)[0] == draft
 
 
-@pytest.mark.parametrize(
-    ("rate_hz", "pattern"), [(15, "DDDDDD"), (Fraction(24000, 1001), "D.D.D."), (30, "D.D.D.")]
-)
-def test_every_second_frame_of_busy_footage_is_an_inbetween(rate_hz, pattern):
-    assert run(with_shadow(pan(range(6))), rate_hz=rate_hz)[0] == pattern
+@pytest.mark.parametrize("rate_hz", [15, *RATES_HZ, "variable"], ids=str)
+def test_nothing_in_busy_footage_lags_by_more_than_a_24th_of_a_second(rate_hz):
+    pattern, _ = run(with_crumb(pan([0] * 12)), rate_hz=rate_hz)
+    times = list_times(rate_hz, 13)
+    gaps = [found.span() for found in re.finditer(r"\.+", pattern)]
+    assert gaps or rate_hz == 15
+    for first, following in gaps:
+        age_s = times[following - 1] - times[first - 1]
+        delay_s = times[following] - times[first]
+        assert max(age_s, delay_s) <= Fraction(1001, 24000)
+
+
+@pytest.mark.parametrize("rate_hz", [24, 30, 60, 120, "variable"])
+@pytest.mark.parametrize("rates", [STANDARD, DRAFT], ids=["standard", "draft"])
+@pytest.mark.parametrize(("radius", "is_inverted"), [(2, False), (10, False), (5, True)])
+def test_a_lamp_is_lit_in_exactly_the_frames_of_its_source(radius, is_inverted, rates, rate_hz):
+    is_lit = [(number in (1, 5, 6)) != is_inverted for number in range(9)]
+    images = with_crumb(pan([0] * 9))
+    for image in compress(images, is_lit):
+        cv2.circle(image, (180, 100), radius, (255, 250, 240), -1)
+    pattern, results = run(images, rate_hz=rate_hz, rates=rates)
+    assert "." in pattern
+    assert list(results[:, 100, 180].min(1) > 220) == is_lit
+
+
+def test_a_faint_flash_is_drawn_in_quiet_footage():
+    images = pan(range(3))
+    images[1][60:80, 100:120] += 25
+    assert run(images, rate_hz=60)[0].startswith("DD")
+
+
+def test_a_mouth_that_opens_at_once_is_drawn_although_it_has_no_skin_and_no_new_colour():
+    images = pan([0] * 2)
+    for image, opening in zip(images, (1, 6), strict=True):
+        cv2.circle(image, (128, 72), 30, (225, 220, 200), -1)
+        cv2.ellipse(image, (128, 80), (9, opening), 0, 0, 360, (40, 20, 20), -1)
+    images[1][80:85, 124:132] = (200, 120, 130)
+    assert run(images, rate_hz=30)[0] == "DD"
+
+
+@pytest.mark.parametrize("offsets", [(0, 4, 5), (0, -4, 0)], ids=["slowing", "shaking"])
+def test_a_leaf_that_moves_against_its_background_is_where_its_source_is(offsets):
+    images = pan([0] * 3)
+    leaf = pan([0], seed=1)[0][:60, :16] // 2 + 150
+    for image, offset in zip(images, offsets, strict=True):
+        image[40:100, 120 + offset : 136 + offset] = leaf
+    images = [cv2.GaussianBlur(one, (0, 0), 1) for one in images]
+    pattern, results = run(images, rates=DRAFT)
+    error, error_if_held = (np.abs(one - images[1])[62:100, 110:146].mean() for one in results[1::-1])
+    assert pattern.startswith("D.")
+    assert error < 0.3 * error_if_held
 
 
 def test_busy_footage_is_drawn_where_its_caption_appears_changes_or_vanishes():
-    images = with_shadow(pan([0] * 7))
+    images = with_crumb(pan([0] * 7))
     for image, text in zip(images, ["", "We leave", "We leave", "We leave", "at dawn", "", ""], strict=True):
         cv2.putText(image, text, (60, 125), 0, 0.9, (255,) * 3, 2)
     assert run(images, rate_hz=30)[0] == "DD.DDD."
 
 
 def test_a_sharp_animation_is_drawn_although_it_is_no_caption():
-    images = with_shadow(pan([0] * 4))
+    images = with_crumb(pan([0] * 4))
     images[1][100:130, 100:160] = 255 * (np.indices((30, 60)).sum(0) // 3 % 2)[..., None]
     with patch("scenivid.stages.analyse.overlay_watch._OVERLAY", 2):
         assert run(images, rate_hz=30)[0].startswith("DD")
@@ -110,9 +176,9 @@ def test_a_sharp_animation_is_drawn_although_it_is_no_caption():
 
 def test_a_faint_change_is_drawn_only_beside_a_caption():
     patterns = []
-    for rows in np.s_[90:102], np.s_[10:22]:
+    for rows in np.s_[96:101], np.s_[10:15]:
         images = pan([0] * 2)
-        images[1][rows, 100:140] += 35
+        images[1][rows, 100:140] += 20
         for image in images:
             cv2.putText(image, "We leave", (60, 130), 0, 0.9, (255,) * 3, 2)
         patterns.append(run(images, rate_hz=30)[0])
@@ -125,9 +191,9 @@ def test_drawings_reuse_the_overlays_of_a_caption_that_stays_and_find_a_new_one_
         image[:100] = cv2.blur(image[:100], (5, 5))
         cv2.putText(image, text, (60, 125), 0, 0.9, (255,) * 3, 2)
     network = Mock(wraps=overlay_network())
-    reader = ContentReader(SIZE, network, find_skin)
+    reader = ContentReader(SIZE, network)
     backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker())
-    schedule = Schedule("inbetweens", rates=replace(STANDARD, busy_hz=30))
+    schedule = Schedule("inbetweens", rates=replace(STANDARD, max_lag_s=1 / 60))
     analyse, find_overlays = (
         Analyse(backend, schedule, Dis(), Effort.SHARP, reader=reader),
         FindOverlays(reader),
@@ -183,16 +249,25 @@ def test_a_painted_cloud_does_not_slide_along_a_featureless_edge(upright, seed):
     assert np.abs(np.subtract(centres, (40, 110))).max() < 0.3
 
 
-def test_a_tone_changes_in_even_steps():
-    images = pan(range(4))
-    _, results = run(images, [*images[:3], images[3] + 18])
-    assert (results - images).mean((1, 2, 3)) == pytest.approx([0, 6, 12, 18], abs=1)
+@pytest.mark.parametrize("rate_hz", [30, "variable"])
+def test_a_tone_changes_evenly_in_time(rate_hz):
+    images = pan(range(5))
+    times = np.float32(list_times(rate_hz, 5))
+    _, results = run(images, [*images[:4], images[4] + 18], rate_hz)
+    assert (results - images).mean((1, 2, 3)) == pytest.approx(18 * times / times[-1], abs=1)
 
 
 def test_a_ball_that_the_flow_loses_is_neither_erased_nor_doubled():
     _, results = run(with_ball(pan(range(5))), rate_hz=60, rates=DRAFT)
     areas = (results.min(3) > 200).sum((1, 2))
     assert areas == pytest.approx([areas[0]] * 5, rel=0.3)
+
+
+def test_a_crumb_that_the_flow_loses_is_held_whole():
+    pattern, results = run(with_crumb(pan([0] * 5)), rate_hz=60)
+    areas = (results[:, 46:56].min(3) > 155).sum((1, 2))
+    assert pattern == "D..D."
+    assert areas == pytest.approx([9] * 5, abs=3)
 
 
 def test_a_leg_that_the_flow_follows_is_not_held():
@@ -251,7 +326,7 @@ def test_a_repeated_frame_repeats_its_drawing():
 
 
 def test_a_frame_that_is_repeated_with_a_codecs_noise_is_not_late():
-    images = with_shadow(pan([0, 0]))
+    images = with_crumb(pan([0, 0]))
     noise = np.random.default_rng(0).integers(0, 3, images[1].shape, np.uint8)
     pattern, results = run([*images, images[1] + noise], rate_hz=30)
     assert pattern == "D.D"

@@ -13,11 +13,10 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionFrame
-from scenivid.motion.sampler import FlowSampler, ends_inside, warp_planes
-from scenivid.perception.people_parser import FACE, SKIN
+from scenivid.motion.sampler import ends_inside, warp_planes
 from scenivid.stages.analyse import key_frames
-from scenivid.stages.analyse.content import Content
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, FramePair, FrameSelector
+from scenivid.stages.analyse.losses import is_loss_visible
 from scenivid.stages.analyse.overlay_watch import OverlayWatch
 
 _MAX_UNMATCHED = 0.15
@@ -34,24 +33,18 @@ _EDGE_MARGIN = 2
 """Pixels of the flow by which such a change reaches beyond its cause."""
 _MAX_ENTERED = 0.02
 """Share of a frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
-_MAX_UNMATCHED_SKIN = 0.42
-"""Share of `_WINDOW` that may be skin without a match. Above a half, hands visibly lag or tear."""
-_SKIN_MARGIN = 2
-"""Pixels of the flow by which the parser misses the blurred edge of a hand."""
-_SKINLESS_S = 0.15
-"""After a drawing without such an area of skin, the frames of this time are taken to have none either."""
 
 
 @dataclass(frozen=True)
 class DrawingRates:
-    """The least numbers of drawings in a second."""
+    """How often frames are drawn at least."""
 
     calm_hz: float
-    """While the optical flow explains the frames."""
-    busy_hz: float
-    """While it fails somewhere."""
+    """Drawings in a second while the optical flow explains the frames."""
+    max_lag_s: float
+    """How late an inbetween may show what the flow doesn't follow."""
     is_careful: bool = False
-    """Whether a single small change makes a frame busy, and a fast hand, face or camera draws it."""
+    """Whether a single small change makes a frame busy, and a fast limb or camera draws it."""
 
 
 class DrawingSelector(FrameSelector):
@@ -61,26 +54,25 @@ class DrawingSelector(FrameSelector):
         super().__init__(height, width, effort=effort)
         self._rates = rates
         self._overlays = OverlayWatch(rates.is_careful)
-        self._skinless_s: Fraction | None = None
-        """The timestamp of the last drawing that showed no skin."""
+        self._first_skip_s = Fraction(0)
+        """The timestamp of the frame after the last drawing."""
+        self._mean_error = 0.0
+        """That of the last frame that was examined."""
 
     def _forget(self) -> None:
-        self._skinless_s = None
+        self._mean_error = 0.0
 
     def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
-        # The time between two drawings, if the next frame is one.
-        gap_s = pair.elapsed_s * (pair.distance + 1) / pair.distance
-        if pair.distance >= MAX_INTERVAL or not 0 < gap_s * self._rates.calm_hz <= 1:
+        if pair.distance == 1:
+            self._first_skip_s = pair.time_s
+        gap_s = pair.elapsed_s + pair.duration_s  # between two drawings, if the next frame is one
+        if pair.distance >= MAX_INTERVAL or pair.elapsed_s <= 0 or gap_s * self._rates.calm_hz > 1:
             return None
         if pair.key_source is None or key_frames.unmatched_fraction(pair.match()) >= _MAX_UNMATCHED:
             return None
-        is_fast = 1 - ends_inside(pair.match().flow).mean() > _MAX_ENTERED
-        if not is_fast and self._is_calm(pair):
-            return replace(choice, is_calm=True)
-        is_allowed = gap_s * self._rates.busy_hz <= 1 and not (is_fast and self._rates.is_careful)
-        if is_allowed and not self._loses_content(pair, choice.frame):
-            return choice
-        pair.reuses_overlays = pair.content is not None and self._overlays.reuse(pair, choice.frame)
+        if inbetween := self._choose_inbetween(pair, choice):
+            return inbetween
+        pair.reuses_overlays = pair.content is not None and self._overlays.reuse(pair)
         return None
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
@@ -88,38 +80,34 @@ class DrawingSelector(FrameSelector):
         choice = super()._complete(pair, choice, key)
         return replace(choice, changes=changes, reuses_overlays=pair.reuses_overlays)
 
+    def _choose_inbetween(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
+        """Return None if an inbetween would be wrong. The cheapest checks come first."""
+        is_careful = self._rates.is_careful
+        is_fast = 1 - ends_inside(pair.match().flow).mean() > _MAX_ENTERED
+        if is_fast and is_careful:
+            return None
+        earlier_error, self._mean_error = self._mean_error, float(pair.errors.mean())
+        busyness = min(earlier_error, self._mean_error)  # so that a flash doesn't excuse itself
+        if is_loss_visible(pair, busyness, is_careful):
+            return None
+        if self._may_lag(pair):
+            return None if pair.content and self._overlays.has_changed(pair) else choice
+        return replace(choice, is_calm=True) if not is_fast and self._is_calm(pair) else None
+
+    def _may_lag(self, pair: FramePair) -> bool:
+        """Whether the last drawing is recent, and the next frame soon enough for a change since then."""
+        delay_s = pair.time_s + pair.duration_s - self._first_skip_s
+        return max(pair.elapsed_s, delay_s) <= self._rates.max_lag_s
+
     def _is_calm(self, pair: FramePair) -> bool:
         if pair.is_transition:  # a handover needs several drawings
             return False
-        if _fills_window(key_frames.find_unmatched(pair.match()), _WINDOW):
+        if key_frames.measure_worst_window(pair.unmatched, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
             return False
         pair.changes = changes = self._find_changes(pair)
         if self._rates.is_careful:
             return float(changes.max()) < _CHANGED
         return key_frames.measure_worst_window(changes, _WINDOW) < _MAX_CHANGED_IN_WINDOW
-
-    def _loses_content(self, pair: FramePair, frame: MotionFrame) -> bool:
-        """Whether an inbetween would misplace a hand or a face, or show other overlays than its source."""
-        if pair.content is None or pair.key_content is None:
-            return False
-        if self._rates.is_careful and self._loses_skin(pair, pair.content, pair.key_content):
-            return True
-        return self._overlays.has_changed(pair, frame)
-
-    def _loses_skin(self, pair: FramePair, now: Content, key: Content) -> bool:
-        """The parser runs on the frame only if the flow fails near the skin of the drawing."""
-        key_s = pair.time_s - pair.elapsed_s
-        if self._skinless_s is not None and key_s - self._skinless_s < _SKINLESS_S:
-            return False
-        unmatched = key_frames.find_unmatched(pair.match())
-        if not _is_hand_sized(unmatched):
-            return False
-        drawn = _find_skin(key, unmatched.shape)
-        if not _is_hand_sized(drawn):
-            self._skinless_s = key_s
-            return False
-        nearby = np.maximum(drawn, FlowSampler(pair.match().flow, drawn.shape).linear(drawn))
-        return _is_hand_sized(unmatched * nearby) and _is_hand_sized(unmatched * _find_skin(now, drawn.shape))
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
@@ -128,16 +116,3 @@ class DrawingSelector(FrameSelector):
         changes = find_plane_changes(pair.source, warped, sensitive=self._rates.is_careful)
         inside = cv.erode(ends_inside(pair.match().flow).view(np.uint8), square_kernel(_EDGE_MARGIN))
         return np.asarray(resize(changes, inside.shape) * inside)
-
-
-def _fills_window(unmatched: Plane, window: tuple[int, int], share: float = _MAX_UNMATCHED_IN_WINDOW) -> bool:
-    return key_frames.measure_worst_window(unmatched, window) >= share
-
-
-def _find_skin(content: Content, size: tuple[int, ...]) -> Plane:
-    skin = resize(content.classes[SKIN] + content.classes[FACE], size)
-    return np.asarray(cv.dilate(skin, square_kernel(_SKIN_MARGIN)))
-
-
-def _is_hand_sized(skin: Plane) -> bool:
-    return _fills_window(skin, _WINDOW, _MAX_UNMATCHED_SKIN)

@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cache, partial
+from functools import cache, cached_property, partial
 
 import numpy as np
 
@@ -56,7 +56,7 @@ class FrameChoice:
     changes: Plane | None = None
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
     is_calm: bool = False
-    """For an inbetween, whether the flow explains all of its source."""
+    """For an inbetween, whether the flow is known to explain all of its source."""
     reuses_overlays: bool = False
     """For a drawing, whether it has the overlays of the previous one, so that their network needn't run."""
 
@@ -65,11 +65,14 @@ class FrameChoice:
 class FramePair:
     """A frame and the last key frame of its shot."""
 
+    frame: MotionFrame
     source: Planes
     key_source: Planes | None
     distance: int
     time_s: Fraction
     elapsed_s: Fraction
+    duration_s: Fraction
+    """The time until the next frame, as far as it is known."""
     match: Callable[[], FlowMatch]
     camera: Callable[[], Camera]
     """Both are estimated on their first call, which a worker makes if the decision doesn't need them."""
@@ -80,6 +83,16 @@ class FramePair:
     """As in `FrameChoice`, if the decision has needed them."""
     reuses_overlays: bool = False
     """As in `FrameChoice`."""
+
+    @cached_property
+    def unmatched(self) -> Plane:
+        """As `find_unmatched`."""
+        return find_unmatched(self.match())
+
+    @cached_property
+    def errors(self) -> Plane:
+        """On those pixels, the largest difference of a channel from the warped key frame."""
+        return np.asarray(self.unmatched * np.abs(self.frame.rgb - self.match().moved).max(0))
 
 
 class FrameSelector(MotionAnalyser, ABC):
@@ -101,6 +114,7 @@ class FrameSelector(MotionAnalyser, ABC):
         adjacent: FlowMatch | None = None,
         content: Content | None = None,
         is_transition: bool = False,
+        duration_s: Fraction | None = None,
     ) -> Callable[[], FrameChoice]:
         """Decide on the next frame. The returned function, which any thread may call, adds its motion."""
         current = replace(self._matcher.frame(source), source=source if self._keeps_sources else None)
@@ -111,12 +125,15 @@ class FrameSelector(MotionAnalyser, ABC):
             known = adjacent if self._distance == 1 else None
             match = cache(lambda: known or self._matcher.match(current, key))
             camera = cache(lambda: fit_camera(match().found, match().likeness))
+            elapsed_s = time_s - self._time_s
             pair = FramePair(
+                current,
                 source,
                 self._source,
                 self._distance,
                 time_s,
-                time_s - self._time_s,
+                elapsed_s,
+                max(duration_s or Fraction(0), elapsed_s / self._distance),
                 match,
                 camera,
                 content,

@@ -9,11 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.filters import square_kernel
-from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
-from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler
-from scenivid.stages.analyse.key_frames import FramePair, find_unmatched, measure_worst_window
+from scenivid.stages.analyse.key_frames import FramePair, measure_worst_window
 
 _Strokes = NDArray[np.bool_]
 _LONGEST_REUSE_S = 0.15
@@ -55,23 +54,23 @@ class OverlayWatch:
         self._examined_s = Fraction(0)
         """The overlays of the last drawing that the network has seen, and its timestamp."""
 
-    def has_changed(self, pair: FramePair, frame: MotionFrame) -> bool:
+    def has_changed(self, pair: FramePair) -> bool:
         """Whether an overlay has gone or come, rather than stayed in place or followed the flow."""
         assert pair.content
         strokes = self._recall_strokes(pair)
         if _has_switched(strokes, pair) or (self._is_careful and _is_disturbed(strokes, pair)):
             return True
-        edges = _measure_new_edges(pair, frame)
+        edges = _measure_new_edges(pair)
         if self._is_careful and edges >= _ANIMATED_EDGES:
             return True
         return edges >= _WORD_EDGES and _has_switched(pair.content.overlays > _OVERLAY, pair)
 
-    def reuse(self, pair: FramePair, frame: MotionFrame) -> bool:
+    def reuse(self, pair: FramePair) -> bool:
         """Let a frame that will be drawn do without the network. Return False if it needs it."""
         strokes = self._recall_strokes(pair)
         is_recent = pair.time_s - self._examined_s < _LONGEST_REUSE_S
         is_same = is_recent and not _has_switched(strokes, pair)
-        can_reuse = is_same and _measure_new_edges(pair, frame) < _WORD_EDGES
+        can_reuse = is_same and _measure_new_edges(pair) < _WORD_EDGES
         self._reused_s = pair.time_s if can_reuse else None
         return can_reuse
 
@@ -87,16 +86,15 @@ def _is_disturbed(strokes: _Strokes, pair: FramePair) -> bool:
     """Whether the flow fails beside an overlay, as where a title fades letter by letter."""
     if not strokes.any():
         return False
-    unmatched = find_unmatched(pair.match())
+    unmatched = pair.unmatched
     is_near = cv.dilate(resize(strokes.astype(np.float32), unmatched.shape), _SURROUNDINGS) > 0.5
     return measure_worst_window(unmatched * is_near, _WORD_WINDOW) > _MOST_UNMATCHED_NEARBY
 
 
-def _measure_new_edges(pair: FramePair, frame: MotionFrame) -> float:
+def _measure_new_edges(pair: FramePair) -> float:
     """The greatest share of `_WORD_WINDOW` that has sharp edges without a match; 0 if it is small."""
     assert pair.content
-    match = pair.match()
-    is_new: Plane = find_unmatched(match) * (np.abs(frame.rgb - match.moved).max(0) > _WORD_CONTRAST)
+    is_new = (pair.errors > _WORD_CONTRAST).astype(np.float32)
     if measure_worst_window(is_new, _WORD_WINDOW) < _WORD_EDGES:
         return 0.0
     is_sharp = cv.morphologyEx(pair.content.luma, cv2.MORPH_GRADIENT, square_kernel(1)) > _SHARP

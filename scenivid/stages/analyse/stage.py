@@ -57,7 +57,7 @@ class Analyse(Stage):
         """Without a `schedule`, no flow is estimated for deflickering.
 
         `is_prestylized` is as in `IntervalSelector`, and `step_motion` asks for `Frame.step_motion`.
-        Without a `reader`, the choice of inbetweens disregards people and overlays.
+        Without a `reader`, the choice of inbetweens disregards overlays.
         """
         self.workers = workers
         self._reader = reader if schedule and schedule.rates else None
@@ -115,8 +115,10 @@ class Analyse(Stage):
             return analyser.defer(part.planes, part.cut)
         required = part.segment.ends or (isinstance(analyser, DrawingSelector) and _needs_drawing(part))
         is_transition = bool(part.handover.light or part.handover.content)
+        time_s = part.source.pts[0]
+        duration_s = part.source.durations[0] if part.source.durations else None
         return analyser.choose(
-            part.planes, part.cut, required, part.source.pts[0], part.adjacent, part.content, is_transition
+            part.planes, part.cut, required, time_s, part.adjacent, part.content, is_transition, duration_s
         )
 
     def _estimate(self, paired: _Paired) -> Part:

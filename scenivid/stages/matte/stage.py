@@ -15,7 +15,6 @@ from scenivid.perception import people_parser
 from scenivid.perception.faces.headroom import measure_headroom
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.content import Content
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
@@ -71,7 +70,7 @@ class EstimateMatte(Stage):
         elif part.skipped and part.step_motion is None:
             mattes = (self._hold(ages=bool(part.choice and part.choice.camera)),)
         else:
-            mattes = (self.step(part.source, part.cut, part.tracking_motion, part.handover, part.content),)
+            mattes = (self.step(part.source, part.cut, part.tracking_motion, part.handover),)
         return with_state(replace(part, mattes=mattes), self)
 
     def step(
@@ -80,16 +79,12 @@ class EstimateMatte(Stage):
         cut: bool,
         motion: PlaneMotion | None,
         handover: Handover | None = None,
-        content: Content | None = None,
     ) -> Matte:
-        """Return the matte of the next frame. `motion` leads to the frame of the previous call.
-
-        `content` saves a call of the parser if the choice of drawings has made it.
-        """
+        """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
         image = read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            observed, headroom, faces = self._observe(source, content, with_mirror_image=True)
+            observed, headroom, faces = self._observe(source, with_mirror_image=True)
             self._state = replace(start(image, observed, self._holds), face_headroom=headroom, faces=faces)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
@@ -97,7 +92,7 @@ class EstimateMatte(Stage):
             if handover and handover.content:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
             if track.needs_observation(self._interval, self._is_painted):
-                observed, headroom, faces = self._observe(source, content)
+                observed, headroom, faces = self._observe(source)
                 if faces is not None and track.faces is not None:
                     faces = lerp(track.faces, faces, _FACES_WEIGHT)
                 track = replace(track, face_headroom=headroom, faces=faces)
@@ -113,11 +108,11 @@ class EstimateMatte(Stage):
         return self._state.matte
 
     def _observe(
-        self, source: Clip | StoredClip, content: Content | None, with_mirror_image: bool = False
+        self, source: Clip | StoredClip, with_mirror_image: bool = False
     ) -> tuple[Plane, float | None, Plane | None]:
         """Return the parser's `matte_planes`, and `face_headroom` and `faces` as in `Matte`."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
-        classes = content.classes if content else self._parser(rgb)
+        classes = self._parser(rgb)
         planes = matte_planes(classes)
         headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
         if with_mirror_image:
