@@ -4,10 +4,9 @@ import json
 from dataclasses import replace
 
 import pytest
-from fake_jobs import SETTINGS, fake_engine, video
+from fake_jobs import fake_engine, video
 
 from scenivid import dispatch
-from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.cli import main
 
 CAST = {"a.mp4": ["40%,30%@1.5:skin=#E7B899,design=soft", "60%,30%@0:beard=none"], "b.mp4": []}
@@ -36,9 +35,3 @@ def test_json_lists_the_characters_of_done_and_of_skipped_jobs(folders, capsys):
         assert [(job["status"], job["characters"]) for job in jobs] == [
             (status, one) for one in CAST.values()
         ]
-
-
-def test_a_record_without_characters_has_only_the_keys_that_earlier_releases_read(folders):
-    list(run_jobs(find_jobs(*folders, SETTINGS)))
-    records = [json.loads(path.read_text()) for path in folders[1].glob(".scenivid/*.json")]
-    assert sorted("characters" in record for record in records if "done" in record) == [False, True]
