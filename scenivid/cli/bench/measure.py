@@ -106,11 +106,13 @@ class BenchReport:
         slowest = max(timings, key=lambda timing: timing.serial_ms_per_frame)
         if slowest.serial_ms_per_frame * available > total_ms:
             usable = total_ms / slowest.serial_ms_per_frame
-            return f"the stage {slowest.name} limits the speed: {usable:.1f} of {available} cores can be busy"
+            return (
+                f"the stage {slowest.stage} limits the speed: {usable:.1f} of {available} cores can be busy"
+            )
         costliest = max(timings, key=lambda timing: timing.ms_per_frame)
         percent = 100 * costliest.ms_per_frame / total_ms
         return (
-            f"all cores can be busy; the stage {costliest.name} limits the speed most, with {percent:.0f} %"
+            f"all cores can be busy; the stage {costliest.stage} limits the speed most, with {percent:.0f} %"
         )
 
     def plane_copies(self, timing: StageTiming) -> float:
@@ -318,7 +320,7 @@ def _fraction_of_peak(
     style: str, model: str, baselines: list[Baseline], timings: list[StageTiming]
 ) -> float | None:
     """Return the model's FLOP/s at 960x540 divided by the machine's measured peak; None if unknown."""
-    ms = next((t.ms_per_frame for t in timings if t.name == "stylize" and t.size == "960x540"), 0)
+    ms = next((t.ms_per_frame for t in timings if t.stage == "stylize" and t.size == "960x540"), 0)
     if not ms or model == "none" or Path(model).suffix == ".onnx" or find_spec("torch") is None:
         return None
     import torch
