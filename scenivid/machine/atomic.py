@@ -7,7 +7,6 @@ import contextlib
 import errno
 import json
 import os
-import secrets
 import shutil
 import time
 from collections.abc import Iterator
@@ -112,7 +111,7 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[Path]:
     """Yield a temporary file that replaces `path` when the block succeeds, and is removed if it fails."""
-    part = path.with_name(f".{secrets.token_hex(4)}.part")  # short, since work folders have long paths
+    part = path.with_name(f".{os.urandom(4).hex()}.part")  # short, since work folders have long paths
     remove_at_exit(part)
     try:
         part.touch(exist_ok=False)
@@ -232,7 +231,7 @@ def _merge(part: Path, target: Path, overwrite: bool) -> None:
 
 
 def _temp_path(target: Path) -> Path:
-    return hidden_sibling(target, f"{secrets.token_hex(4)}.part")
+    return hidden_sibling(target, f"{os.urandom(4).hex()}.part")
 
 
 def _reason(exc: OSError | FFmpegError) -> str:
