@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from fractions import Fraction
 
+import numpy as np
 import pytest
 import scenes
 import torch
 from torch import Tensor
 
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages.analyse.cuts import CutDetector
+from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 
 HEIGHT, WIDTH, LENGTH = 90, 160, 8
 
@@ -36,6 +37,42 @@ def test_a_cut_is_found_although_both_shots_show_one_subject() -> None:
     frames = torch.cat([_shot(seed, count=1).expand(LENGTH, -1, -1, -1) for seed in (0, 1)])
     frames[..., 30:60, 53:107] = _shot(2)[0, :, 30:60, :54]
     assert _cuts(frames) == [0, 8]
+
+
+@pytest.mark.parametrize("length", [1, 2, 3, 4, 5])
+def test_a_cutaway_of_any_length_begins_and_ends_with_a_cut(length: int) -> None:
+    frames = torch.cat([_shot(0), _shot(1, count=length), _shot(0, LENGTH + length)])
+    assert _cuts(frames) == [0, 8, 8 + length]
+
+
+def test_a_shot_returns_with_a_cut_after_two_cutaways_in_a_row() -> None:
+    frames = torch.cat([_shot(0), _shot(1, count=1), _shot(2, count=1), _shot(0, 10)])
+    assert _cuts(frames) == [0, 8, 9, 10]
+
+
+def test_a_detector_that_is_restored_within_a_cutaway_finds_its_end() -> None:
+    first, second = CutDetector(), CutDetector()
+    first.cuts(_clip(torch.cat([_shot(0), _shot(1, count=2)])))
+    second.restore(first.state())
+    assert second.cuts(_clip(_shot(0, 10, 3))) == [True, False, False]
+
+
+def test_a_cut_from_a_restless_shot_is_found_despite_a_chance_likeness() -> None:
+    """The light changes in each frame, and the details of the two shots have a correlation of 0.45."""
+    own, other = 0.06 * torch.randn(2, 1, 1, 54, 96, generator=torch.Generator().manual_seed(0))
+    restless = own + torch.tensor([0.7, 0.85] * 4).view(-1, 1, 1, 1).expand(-1, 3, 1, 1)
+    blue = 0.45 * own + 0.89 * other + torch.tensor([0.15, 0.2, 0.5]).view(1, 3, 1, 1)
+    assert _cuts(torch.cat([restless, blue]).clamp(0, 1)) == [0, 8]
+
+
+def test_a_real_cut_into_a_whip_pan_is_found(shared) -> None:
+    import av
+
+    detector = CutDetector()
+    with av.open(str(shared("reels/trucks-grey-shirt.mp4"))) as container:
+        images = (frame.to_ndarray(format="rgb24") for frame in container.decode(video=0))
+        cuts = [detector.is_cut(thumbnail(np.moveaxis(image, 2, 0))) for image in images]
+    assert np.flatnonzero(cuts).tolist() == [0, 70, 130]
 
 
 def _faded(first: int, second: int, count: int, to: float) -> Tensor:

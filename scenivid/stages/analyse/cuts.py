@@ -2,7 +2,8 @@
 
 PySceneDetect's content score measures how much a frame differs from the previous one. On its own, it also
 fires on flashes, fast pans and quick fades. A cut must therefore stand out from the preceding scores too, and
-its image must be unlike the last few frames even after shifting it and removing changes of lighting.
+its image must be unlike the last few frames of the shot even after shifting it and removing changes of
+lighting. Every stage forgets its shot at a cut, so the return from a cutaway is a cut too, however soon.
 """
 
 from __future__ import annotations
@@ -36,8 +37,14 @@ SAME_SCENE = 0.5
 """Correlation above which two frames show the same scene. Two shots of one subject come close to it."""
 _SAME_CHANGING_SCENE = 0.4
 """The same if the previous frame has changed much too, as in fast motion or in a transition."""
+_CALM_RATIO = 4.0
+"""Factor by which a score exceeds the previous one if that counts as calm, even from a handheld camera."""
+_RETURN_MARGIN = 0.25
+"""Correlation by which a frame that ends a cutaway is nearer to the frames before it than to the cutaway."""
 _HISTORY = 4
-"""Past frames to compare with. After a flash that is shorter, the old scene is recognised."""
+"""Past frames to compare with. After a blank flash that is shorter, the old scene is recognised."""
+CONTEXT_FRAMES = _HISTORY + 1
+"""Frames that a detector needs to see before it judges as one that has seen the whole video."""
 BLANK_CONTRAST = 0.012
 """Contrast below which a frame is blank."""
 _CONTRAST_AFTER_BLANK = 0.1
@@ -64,7 +71,7 @@ class CutDetector:
 
     def __init__(self) -> None:
         self._past: deque[_FrameStats] = deque(maxlen=_HISTORY)
-        self._count = 0
+        self._shot_frames = 0
         self._last: BgrThumbnail | None = None
 
     def cuts(self, clip: Clip) -> list[bool]:
@@ -78,9 +85,9 @@ class CutDetector:
             image: as from `thumbnail`. It is kept, so don't modify it afterwards.
         """
         stats = self._measure(image)
-        begins = self._count == 0 or _begins_shot(stats, list(self._past))
+        begins = not self._past or _begins_shot(stats, list(self._past), self._shot_frames)
         self._past.append(stats)
-        self._count += 1
+        self._shot_frames = 1 if begins else self._shot_frames + 1
         self._last = image
         return begins
 
@@ -89,7 +96,7 @@ class CutDetector:
         if self._last is None:
             return {}
         return {
-            "count": np.array(self._count),
+            "count": np.array(self._shot_frames),
             "image": self._last,
             "thumbs": np.stack([stats.thumb for stats in self._past]),
             "scores": np.array([stats.score for stats in self._past]),
@@ -102,7 +109,7 @@ class CutDetector:
         if not state:
             return
         self._last = state["image"]
-        self._count = int(state["count"])
+        self._shot_frames = int(state["count"])
         rows = zip(state["thumbs"], state["scores"], state["contrasts"], strict=True)
         self._past.extend(
             _FrameStats(thumb, float(score), float(contrast)) for thumb, score, contrast in rows
@@ -144,15 +151,25 @@ def _content_score(first: BgrThumbnail, second: BgrThumbnail) -> float:
     return float(cv2.absdiff(hsv[0], hsv[1]).mean())
 
 
-def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
-    recent = [stats.score for stats in past[1:]] or [0.0]
-    if current.score < _MIN_SCORE or current.score < _MIN_SCORE_RATIO * float(np.median(recent)):
+def _begins_shot(current: _FrameStats, past: list[_FrameStats], shot_frames: int) -> bool:
+    """`shot_frames` counts the frames of the present shot, with which `past` ends."""
+    if current.score < _MIN_SCORE:
         return False
     if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    was_calm = len(past) > 1 and past[-1].score < _MIN_SCORE  # the first frame has no score
-    limit = SAME_SCENE if was_calm else _SAME_CHANGING_SCENE
-    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < limit for stats in past)
+    earlier, shot = past[:-shot_frames], past[-shot_frames:]
+    if earlier and _best_similarity(current, earlier) > _best_similarity(current, shot) + _RETURN_MARGIN:
+        return True
+    recent = [stats.score for stats in past[1:]] or [0.0]
+    if current.score < _MIN_SCORE_RATIO * float(np.median(recent)):
+        return False
+    calm_score = max(_MIN_SCORE, current.score / _CALM_RATIO)
+    was_calm = len(past) > 1 and past[-1].score < calm_score  # the first frame has no score
+    return _best_similarity(current, shot) < (SAME_SCENE if was_calm else _SAME_CHANGING_SCENE)
+
+
+def _best_similarity(current: _FrameStats, others: list[_FrameStats]) -> float:
+    return max((detail_similarity(current.thumb, one.thumb) for one in others if not one.blank), default=0.0)
 
 
 def correlate(image: Plane, template: Plane) -> float:
