@@ -83,6 +83,10 @@ class People:
         """Whether there is nobody to follow into the next frame, and it needn't be searched."""
         return not (self.persons or self.faces or is_worth_searching(matte, self.frames))
 
+    def is_return(self, track: FaceTrack) -> bool:
+        """Whether the next frame's track ends a cutaway that had no cuts, such as a few black frames."""
+        return track.number in self.faces and track.has_reappeared(self.faces[track.number].track)
+
     def advance_clock(self, time_s: float) -> People:
         """Count a frame with this presentation time."""
         elapsed_s = time_s - self.time_s if self.frames and time_s > self.time_s else USUAL_INTERVAL_S
@@ -132,10 +136,15 @@ class PeopleTracker:
         }
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
         for index, person in enumerate(persons):
-            if person.track is None or person.unseen_s or handover.flash:
+            if person.track is None or person.unseen_s:
                 continue
             old = faces[person.track]
-            if checked := self._check(before, person, old, heads[person.track], now.time_s, handover):
+            # What was learned without the face is wrong, and fading it in would show the filmed one.
+            is_back = before.is_return(old.track)
+            if handover.flash and not is_back:
+                continue
+            checked = self._check(before, person, old, heads[person.track], now.time_s, handover)
+            if checked and not is_back:
                 persons[index] = checked
             elif fresh := tracker.restart(
                 old.track, max(*before.faces, *faces, 0) + 1, old.track is tracks[0]
@@ -147,7 +156,10 @@ class PeopleTracker:
                 }
                 del heads[person.track]
                 number = max(one.number for one in (*before.persons, *persons)) + 1
-                persons[index] = self._begin_successor(number, seen, heads[fresh.number], now.time_s)
+                successor = self._begin_successor(number, seen, heads[fresh.number], now.time_s)
+                if checked:
+                    successor = replace(successor, role=checked.role, accessories=checked.accessories)
+                persons[index] = successor
         persons = self._examine(persons, faces, heads, now)
         return replace(
             now,

@@ -112,7 +112,7 @@ class Person:
     identity: Identity | None = None
     """None until the tracker has viewed their head."""
     is_successor: bool = False
-    """Whether they have taken another's place in this frame, and so appear at once, as after a cut."""
+    """Whether they replace another person or a cutaway in this frame, and appear at once, as after a cut."""
 
     def see(self, track: int, place: HeadPlace, replaced: float, elapsed_s: float) -> Person:
         """The person in a frame that shows their face. A transition has `replaced` a share of the shot."""

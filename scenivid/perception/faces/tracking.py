@@ -103,6 +103,10 @@ class FaceTrack:
         """Have the next frame placed and parsed anew, even if it looks unchanged."""
         return replace(self, settling=_SETTLING, staleness=1.0)
 
+    def has_reappeared(self, before: FaceTrack) -> bool:
+        """Whether a face that was briefly gone is back within one frame, as after a blank frame."""
+        return 0 < before.unseen < SEARCH_FRAMES and self.has_mesh and self.change > _SWITCHED
+
     @property
     def is_unchanged(self) -> bool:
         """Whether all that was measured in head coordinates still holds."""
