@@ -25,7 +25,6 @@ from scenivid.evaluation.stability import StabilityMeter, compare_cells
 from scenivid.evaluation.summary import verdict_rows
 from scenivid.evaluation.verdict import find_instabilities
 from scenivid.motion.dis import Dis
-from scenivid.pixels import Clip
 
 _PAIR_STEP = 3
 """Flicker is measured on one pair of frames in this many. An odd step meets each phase of a blink."""
@@ -55,9 +54,7 @@ def measure(videos: Sequence[Video], rate_hz: float) -> list[dict[str, float | N
     def read() -> Iterator[FrameSet]:
         for index, images in enumerate(zip(*videos, strict=True)):
             pixels = np.ascontiguousarray(np.moveaxis(np.array(images), 3, 1))
-            yield FrameSet(
-                index, Clip(pixels[:1], (Fraction(index),)), pixels / np.float32(255), index / rate_hz
-            )
+            yield FrameSet(index, pixels / np.float32(255), index / rate_hz)
 
     stability, drift = StabilityMeter(len(videos)), DriftMeter(len(videos), rate_hz, flow)
     recent = deque[FrameSet](maxlen=2)

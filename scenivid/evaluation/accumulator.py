@@ -28,7 +28,6 @@ from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.stability import CellChanges, StabilityMeter, compare_cells
 from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
 from scenivid.imaging.filters import to_uint8
-from scenivid.stages.analyse.cuts import CutDetector
 
 Embeddings = NDArray[np.float32]
 """Unit vectors, [V, D]."""
@@ -149,9 +148,7 @@ class MetricAccumulator:
             embeddings = {name: encode(frame_set.frames) for name, encode in encoders.items() if encode}
             current = _EmbeddedFrames(frame_set, embeddings)
             follows = bool(recent) and recent[-1].index == frame_set.index - 1
-            if not follows:
-                detector = CutDetector()
-            if detector.cuts(frame_set.original)[0]:
+            if not follows or recent[-1].shot != frame_set.shot:
                 if follows:
                     self.cuts.append(frame_set.index)
                 first, previous = current, None

@@ -25,7 +25,6 @@ from scenivid.evaluation.warping import Flow, resize_flow
 from scenivid.imaging.planes import Grey, cv
 from scenivid.motion.sampler import displace, ends_inside
 from scenivid.pixels import Bitmap
-from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 
 _SHORT_SIDE = 270
 _SAMPLE_RATE_HZ = 8
@@ -85,9 +84,10 @@ class DriftMeter:
         self.tallies = [Tally() for _ in range(videos)]
         self.worst_time_s = 0.0
         """The time of the later frame of the last video's hotspot."""
+        self.stride = max(1, round(rate_hz / _SAMPLE_RATE_HZ))
+        """Frames from one sample to the next."""
         self._flow = flow
-        self._stride = max(1, round(rate_hz / _SAMPLE_RATE_HZ))
-        self._steps = max(_CHAIN_SPACING, round(rate_hz / self._stride))
+        self._steps = max(_CHAIN_SPACING, round(rate_hz / self.stride))
 
     def choose_frames(self, length: int) -> set[int]:
         """The frames for a quick run: all samples of a short video, or else evenly spread chains.
@@ -95,7 +95,7 @@ class DriftMeter:
         Each chain lies in the middle of an equal part. At the ends of an edit, it would overweight fades and
         end cards.
         """
-        samples = range(0, length, self._stride)
+        samples = range(0, length, self.stride)
         if len(samples) <= _QUICK_SAMPLES:
             return set(samples)
         span = self._steps + 1
@@ -106,13 +106,11 @@ class DriftMeter:
     def watch(self, frame_sets: Iterable[FrameSet], chosen: set[int] | None = None) -> Iterator[FrameSet]:
         """Measure the samples among the frames, or only the `chosen` ones, and pass all frames on."""
         chains = deque[_Chain]()
-        detector = CutDetector()
         latest = None
         for frames in frame_sets:
-            if frames.index % self._stride == 0 and (chosen is None or frames.index in chosen):
+            if frames.index % self.stride == 0 and (chosen is None or frames.index in chosen):
                 sample = _Sample.from_frames(frames)
-                is_cut = detector.is_cut(thumbnail(np.moveaxis(frames.reduced[0], 2, 0)))
-                if latest and not is_cut and latest.source.index + self._stride == frames.index:
+                if latest and self._continues(latest.source, frames):
                     self._extend(chains, latest, sample)
                 else:
                     self._end_shot(chains, latest)
@@ -121,6 +119,9 @@ class DriftMeter:
                 latest = sample
             yield frames
         self._end_shot(chains, latest)
+
+    def _continues(self, earlier: FrameSet, later: FrameSet) -> bool:
+        return earlier.index + self.stride == later.index and earlier.shot == later.shot
 
     def _extend(self, chains: deque[_Chain], latest: _Sample, sample: _Sample) -> None:
         if chains[0].steps == self._steps:

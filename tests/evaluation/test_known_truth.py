@@ -68,12 +68,37 @@ def test_a_new_grade_after_a_cut_is_no_drift(tmp_path):
     assert measure(tmp_path, source, [*source[:8], *source[8:] // 2]).value("drift") == 0
 
 
+def fast_edit(cut):
+    """Two pans with a grey band, 96 frames at 48 fps. Sparse samples change as much as at the cut."""
+    scenes = room(1, size=(48, 400)), 255 - room(2, size=(48, 400))
+    source = np.array([scenes[time >= cut][:, time : time + 64] for time in range(96)])
+    source[:, :8] = 100
+    return source
+
+
+@pytest.mark.parametrize("quick", [False, True])
+@pytest.mark.parametrize(("cut", "step"), [(43, 1), (48, 1), (45, 2)], ids=["between", "on", "half the rate"])
+def test_a_cut_among_the_samples_of_a_pan_is_no_drift(tmp_path, monkeypatch, quick, cut, step):
+    monkeypatch.setattr(flicker, "_QUICK_PAIRS", (1, 1))
+    monkeypatch.setattr(flicker, "_SYNC_FRAMES", 2)
+    source = write(tmp_path / "in.mkv", frames := fast_edit(cut), 48)
+
+    def measure_drift(regraded):
+        result = [*frames[:regraded], *frames[regraded:] - 25][::step]
+        path = write(tmp_path / f"{regraded}.mkv", result, 48 // step)
+        return evaluate_flicker(source, path, device="cpu", perceptual=False, quick=quick).value("drift")
+
+    of_copy = measure_drift(len(frames))
+    assert measure_drift(cut) == pytest.approx(of_copy, abs=0.001)
+    assert measure_drift(cut + 24) > of_copy + 0.1
+
+
 def test_the_memory_of_drift_does_not_grow_with_the_length():
     frames = np.float32(np.moveaxis([PAN[0]] * 2, 3, 1) / 255)
     meter = drift.DriftMeter(2, 8, lambda *_: np.zeros((48, 64, 2), np.float32))
     tracemalloc.start()
     try:
-        watched = meter.watch(FrameSet(index, None, frames, index / 8) for index in range(90))
+        watched = meter.watch(FrameSet(index, frames, index / 8) for index in range(90))
         used = [tracemalloc.get_traced_memory()[0] for _ in watched]
     finally:
         tracemalloc.stop()

@@ -82,7 +82,7 @@ def test_the_command_begins_with_the_verdict_and_has_no_empty_column(videos, cap
 def test_only_a_flickering_result_gets_advice(videos, flickers, capsys):
     with pytest.raises(SystemExit, match="0"):
         main(["eval", "flicker", videos[0], videos[flickers], "--quick", "--device=cpu"])
-    assert ("--report" in capsys.readouterr().err) == flickers
+    assert ("--report" in capsys.readouterr().out) == flickers
 
 
 def test_only_a_long_full_run_mentions_the_option(videos, monkeypatch, caplog):

@@ -29,7 +29,7 @@ NOISE = np.random.default_rng(0).normal(size=SOURCE.shape)
 def find_fault(source, output):
     frames = np.float32(np.stack([source, output], 1).transpose(0, 1, 4, 2, 3) / 255)
     checker = SyncChecker()
-    list(checker.watch(FrameSet(index, None, pair, index / 12) for index, pair in enumerate(frames)))
+    list(checker.watch(FrameSet(index, pair, index / 12) for index, pair in enumerate(frames)))
     return checker.find_fault(FRAMES)
 
 
