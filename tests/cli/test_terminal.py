@@ -92,7 +92,7 @@ def test_a_large_batch_ends_with_a_table_that_can_be_read(
     (tmp_path / "in" / "cat.png").write_bytes(b"")
     for status in ("done", "skipped"):
         assert _status("batch", "in", "out", "--style", "none", "--as", "pictures") == 1
-        table = capsys.readouterr().err.partition(" remarks")[2]
+        table = capsys.readouterr().out.partition(" remarks")[2]
         assert re.search(rf"{status} +in/0\.png and 24 more ", table) and "in/cat.png" in table
         assert table.count("\n") < 8
 

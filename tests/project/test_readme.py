@@ -67,6 +67,8 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
             assert program in ("python3", "pip")
         elif NEEDS_MORE.search(text):
             later.append(shlex.split(text))
+        elif text.startswith("eval "):  # the runner keeps only stderr, where --json puts the findings
+            jobs.append((tmp_path, "scenivid", f"{text} --json"))
         else:
             jobs.append((tmp_path, "scenivid", text))
             if text.startswith("frame "):
