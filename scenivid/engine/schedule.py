@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.inference_sizes import is_layered
-from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import Schedule
@@ -19,7 +19,7 @@ _DRAWING_RATES = {
 
 
 def choose_schedule(
-    settings: RunSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
 ) -> tuple[Schedule, str]:
     """Return the first schedule that applies, and the reason."""
     if not can_skip(settings) or device.tensors:
@@ -39,19 +39,19 @@ def choose_schedule(
     return Schedule("interpolation", interval), f"at intervals of up to {interval}, {reason}"
 
 
-def can_skip(settings: RunSettings) -> bool:
+def can_skip(settings: StylizeSettings) -> bool:
     """Whether the run has the flow that skipped frames follow. For planes, 'auto' means DIS."""
     return settings.consistency > 0 and settings.flow in ("auto", "dis")
 
 
-def needs_planes(settings: RunSettings) -> bool:
+def needs_planes(settings: StylizeSettings, interpolate: int | str) -> bool:
     """Whether the settings ask for something that only the plane backend can do, on any device."""
-    asks_to_skip = settings.twos or settings.interpolate not in ("auto", 1)
+    asks_to_skip = settings.twos or interpolate not in ("auto", 1)
     return (asks_to_skip and can_skip(settings)) or settings.has_keyframes
 
 
 def requested_interval(
-    settings: RunSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
 ) -> tuple[int | str, str]:
     """Return the effective `--interpolate` of a run without inbetweens, and its reason."""
     if model.kind in ("keyframes", "prestylized"):
@@ -65,19 +65,19 @@ def requested_interval(
     return settings.interpolate, "as requested"
 
 
-def is_fast(settings: RunSettings, model: ModelFacts) -> bool:
+def is_fast(settings: StylizeSettings, model: ModelFacts) -> bool:
     """Whether stylizing a frame of a draft takes less time than interpolating it."""
     has_more_steps = model.card.flats or settings.like is not None or settings.guard == "on"
     return model.context is not None and not has_more_steps
 
 
-def _is_automatic(settings: RunSettings, source: SourceFacts, device: DeviceFacts) -> bool:
+def _is_automatic(settings: StylizeSettings, source: SourceFacts, device: DeviceFacts) -> bool:
     """Whether the run may skip frames without being asked to."""
     return device.name == "cpu" and settings.interpolate == 1 and not (settings.twos or source.live)
 
 
 def _allows_inbetweens(
-    settings: RunSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
 ) -> bool:
     effects = settings.effects
     # Filmed pixels, patterns, painted keyframes and each frame's own highlights must not be warped.

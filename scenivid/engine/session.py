@@ -192,7 +192,7 @@ class Session:
             settings.duration,
             self._read_settings,
             seek_to,
-            batches=str(self._device).startswith("cuda") and not needs_planes(settings),
+            batches=str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate),
         )
 
     def _open_writer(self, output: Path) -> VideoWriter:
