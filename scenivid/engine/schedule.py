@@ -6,7 +6,7 @@ from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.inference_sizes import is_layered
 from scenivid.engine.settings import StylizeSettings
 from scenivid.stages.analyse.drawings import DrawingRates
-from scenivid.stages.analyse.key_frames import MAX_INTERVAL
+from scenivid.stages.analyse.frame_selection import MAX_INTERVAL
 from scenivid.stages.analyse.stage import Schedule
 
 _BUSY_CORES = 8

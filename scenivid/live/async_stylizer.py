@@ -15,7 +15,7 @@ from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import FlowMatch, Matcher, MotionFrame
 from scenivid.pixels import Pixels, interleave
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
-from scenivid.stages.analyse.key_frames import unmatched_fraction
+from scenivid.stages.analyse.frame_selection import unmatched_fraction
 from scenivid.stages.frame import rgb_to_planes
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 

@@ -18,7 +18,7 @@ from scenivid.motion.planes import FlowMatch
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.content import Content
-from scenivid.stages.analyse.key_frames import FrameChoice
+from scenivid.stages.analyse.frame_selection import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.colour_memory.history import Observation

@@ -19,7 +19,7 @@ from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.errors import ConfigError
 from scenivid.motion.estimators import ESTIMATORS
 from scenivid.options import OPTIONS
-from scenivid.stages.analyse.key_frames import MAX_INTERVAL
+from scenivid.stages.analyse.frame_selection import MAX_INTERVAL
 from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.style_tools.style_files import style_text
 from scenivid.ui.choices import Choices

@@ -14,8 +14,14 @@ from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import ends_inside, warp_planes
-from scenivid.stages.analyse import key_frames
-from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, FramePair, FrameSelector
+from scenivid.stages.analyse.frame_selection import (
+    MAX_INTERVAL,
+    FrameChoice,
+    FramePair,
+    FrameSelector,
+    measure_worst_window,
+    unmatched_fraction,
+)
 from scenivid.stages.analyse.losses import is_loss_visible
 from scenivid.stages.analyse.overlay_watch import OverlayWatch
 
@@ -68,7 +74,7 @@ class DrawingSelector(FrameSelector):
         gap_s = pair.elapsed_s + pair.duration_s  # between two drawings, if the next frame is one
         if pair.distance >= MAX_INTERVAL or pair.elapsed_s <= 0 or gap_s * self._rates.calm_hz > 1:
             return None
-        if pair.key_source is None or key_frames.unmatched_fraction(pair.match()) >= _MAX_UNMATCHED:
+        if pair.key_source is None or unmatched_fraction(pair.match()) >= _MAX_UNMATCHED:
             return None
         if inbetween := self._choose_inbetween(pair, choice):
             return inbetween
@@ -102,12 +108,12 @@ class DrawingSelector(FrameSelector):
     def _is_calm(self, pair: FramePair) -> bool:
         if pair.is_transition:  # a handover needs several drawings
             return False
-        if key_frames.measure_worst_window(pair.unmatched, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
+        if measure_worst_window(pair.unmatched, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
             return False
         pair.changes = changes = self._find_changes(pair)
         if self._rates.is_careful:
             return float(changes.max()) < _CHANGED
-        return key_frames.measure_worst_window(changes, _WINDOW) < _MAX_CHANGED_IN_WINDOW
+        return measure_worst_window(changes, _WINDOW) < _MAX_CHANGED_IN_WINDOW
 
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""

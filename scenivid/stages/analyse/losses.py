@@ -10,7 +10,7 @@ import numpy as np
 
 from scenivid.imaging.filters import square_kernel, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.stages.analyse.key_frames import FramePair, measure_worst_window
+from scenivid.stages.analyse.frame_selection import FramePair, measure_worst_window
 
 _HAND_WINDOW = (12, 12)
 _NOTICED = (0.05, 0.125)

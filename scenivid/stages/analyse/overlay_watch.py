@@ -12,7 +12,7 @@ from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.sampler import FlowSampler
-from scenivid.stages.analyse.key_frames import FramePair, measure_worst_window
+from scenivid.stages.analyse.frame_selection import FramePair, measure_worst_window
 
 _Strokes = NDArray[np.bool_]
 _LONGEST_REUSE_S = 0.15

@@ -14,7 +14,7 @@ from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.drawings import DrawingRates, DrawingSelector
-from scenivid.stages.analyse.key_frames import FrameSelector, IntervalSelector, TwosSelector
+from scenivid.stages.analyse.frame_selection import FrameSelector, IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage, Step

@@ -43,7 +43,7 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.planes import MotionFrame
 from scenivid.motion.sampler import FlowSampler, ends_inside
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.key_frames import measure_worst_window
+from scenivid.stages.analyse.frame_selection import measure_worst_window
 from scenivid.stages.frame import Frame
 
 _ALIKE = (0.3, 0.15)
