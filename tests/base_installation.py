@@ -4,6 +4,7 @@ import json
 import os
 import re
 import subprocess
+import tomllib
 import venv
 from importlib.metadata import distribution
 from pathlib import Path
@@ -23,7 +24,8 @@ def create_base_installation(folder):
         pytest.skip("needs symbolic links")
     venv.create(folder, symlinks=True)
     (packages,) = folder.glob("lib/*/site-packages")
-    link_requirements(distribution("scenivid").requires, packages)
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    link_requirements(project["dependencies"], packages)
     (folder / "bin" / "ffmpeg").symlink_to(imageio_ffmpeg.get_ffmpeg_exe())
     (folder / "bin" / "scenivid").write_text('#!/bin/sh\nexec python -m scenivid "$@"\n')
     (folder / "bin" / "scenivid").chmod(0o755)
