@@ -21,8 +21,6 @@ a [configuration file or the environment](configuration.md). Every command accep
 _EVERYWHERE = {"-h, --help", "--help", "--help-all", "-v, --verbose", "--debug"}
 _REFERENCE = "stylize"
 """The command whose options others share."""
-_MIN_SHARED = 3
-"""From this many shared options on, they are only named instead of explained again."""
 
 Row = tuple[str, str]
 
@@ -34,10 +32,10 @@ def page() -> str:
         for first in COMMANDS
         for name, command in _leaves(first, import_module(f"scenivid.cli.commands.{first}").command)
     }
-    model = {row for _, rows in _options(_REFERENCE, commands[_REFERENCE]) for row in rows}
+    model = [row for _, rows in _options(_REFERENCE, commands[_REFERENCE]) for row in rows]
     lines = [_HEAD]
     for name, command in commands.items():
-        lines += _section(name, command, set() if name == _REFERENCE else model)
+        lines += _section(name, command, [] if name == _REFERENCE else model)
     return "\n".join(lines) + "\n"
 
 
@@ -55,12 +53,11 @@ def _options(name: str, command: Command) -> list[tuple[str, list[Row]]]:
     return [(title, [row for row in rows if row[0] not in _EVERYWHERE]) for title, rows in sections]
 
 
-def _section(name: str, command: Command, model: set[Row]) -> Iterator[str]:
+def _section(name: str, command: Command, model: list[Row]) -> Iterator[str]:
     usage = " ".join(command.collect_usage_pieces(click.Context(command, info_name=name)))
     yield f"\n## {name}\n`scenivid {name} {usage}`\n\n{inspect.cleandoc(command.help or '')}"
     sections = _options(name, command)
     same = [row for _, rows in sections for row in rows if row in model]
-    same = same if len(same) >= _MIN_SHARED else []
     if any(rows for _, rows in sections):
         yield ""
     for title, rows in sections:
@@ -70,8 +67,20 @@ def _section(name: str, command: Command, model: set[Row]) -> Iterator[str]:
         for term, text in (row for row in rows if row not in same):  # "[default: 1] [x>0]" would be a link
             yield f"{indent}- `{term}`: {' '.join(text.split()).replace('] [', '; ')}"
     if same:
-        names = ", ".join(f"`{term.split()[0].strip(',')}`" for term, _ in same)
-        yield f"- As for [{_REFERENCE}](#{_REFERENCE}): {names}"
+        yield _shared_options(same, model)
+
+
+def _shared_options(same: list[Row], model: list[Row]) -> str:
+    """Name the options that a command shares with the reference, or the few that it lacks."""
+    link = f"[{_REFERENCE}](#{_REFERENCE})"
+    others = [row for row in model if row not in same]
+    if len(others) < len(same) / 2:
+        return f"- All options of {link} except {_names(others)}"
+    return f"- As for {link}: {_names(same)}"
+
+
+def _names(rows: list[Row]) -> str:
+    return ", ".join(f"`{term.split()[0].strip(',')}`" for term, _ in rows)
 
 
 if __name__ == "__main__":
