@@ -3,7 +3,7 @@
     python eval/overlay_matte.py --reels REELS --clean FOLDER... [--weights FILE] [--out FOLDER]
                                  [--renders FOLDER...]
 
-Each frame is examined alone, without the help of its neighbours or the protection of faces.
+Each frame is examined alone, without the help of its neighbours.
 REELS holds the videos that `LETTERING` names. With --out, every frame with lettering and the worst frame of
 each other clip are written there, with the matte in magenta. --renders names folders with whole renders of
 the reels, and counts the pixels of the lettering that differ from the source by more than 24 levels.
@@ -72,7 +72,7 @@ def _find_matte(network: OverlayNetwork, rgb: np.ndarray) -> np.ndarray:
     """The pixels that a shot of this one frame would mostly take from the source."""
     probability = network(rgb.transpose(2, 0, 1) / np.float32(255))
     luma = np.asarray(cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY), np.uint8)
-    overlays = track_overlays(None, luma, probability, None, None).overlays
+    overlays = track_overlays(None, luma, probability, None).overlays
     return np.zeros(luma.shape, bool) if overlays is None else overlays.opacity > 127
 
 

@@ -13,6 +13,7 @@ from scenivid.effects.scene import Layer, Scene
 from scenivid.effects.settings import EFFECTS, Effects, Phase
 from scenivid.errors import CheckpointError
 from scenivid.imaging import colour
+from scenivid.imaging.canvas import Canvas
 from scenivid.notes import Note
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
@@ -113,7 +114,9 @@ class Grading:
         self._table = pack_lut(bake_lut(grade))
 
     def __call__(self, scene: Scene) -> None:
-        canvas = scene.result
+        self.apply(scene.result)
+
+    def apply(self, canvas: Canvas) -> None:
         planes = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix)
         apply_to_planes(self._table, planes)
         canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes, canvas.matrix, canvas.step == 1)

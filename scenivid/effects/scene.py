@@ -17,10 +17,13 @@ from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
+import numpy as np
+
 from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.placement import place
 from scenivid.imaging.planes import Grey, Plane
@@ -36,6 +39,8 @@ if TYPE_CHECKING:
 
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
+_FILL_SIGMA = 3.0
+"""In pixels of `Scene.small`, of the surroundings that replace an overlay."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -104,6 +109,17 @@ class Scene:
     def small(self) -> Plane:
         """The source as RGB with square pixels and a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
         return self.reduced.read(size=working_size(*self.display_size, ANALYSIS_SIDE))
+
+    @cached_property
+    def footage(self) -> Plane:
+        """`small` for measurements. Its overlays are replaced by their surroundings."""
+        if self.overlays is None:
+            return self.small
+        is_covered = resize(self.overlays, self.small.shape[:2]) > 0
+        if is_covered.all():
+            return self.small
+        around = masked_mean(self.small, np.asarray(~is_covered, np.float32), _FILL_SIGMA)
+        return np.where(is_covered[..., None], around, self.small)
 
     def to_host(self) -> Scene:
         """The scene with both canvases as arrays."""

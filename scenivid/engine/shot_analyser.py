@@ -17,7 +17,6 @@ from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.expose import Expose
 from scenivid.stages.frame import Frame
-from scenivid.stages.overlays.stage import FindOverlays
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import ShotTracker
 
@@ -35,8 +34,7 @@ class ShotAnalyser:
         models = face_models([], allow_face_models(request.settings)) if plan.effects.faces else None
         self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
         self._survey = request.shot.survey
-        stages = analysis_stages(request, plan, backend, Dis(), self._persons)
-        self._stages = [stage for stage in stages if not isinstance(stage, FindOverlays)]  # only for drawing
+        self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects, read_later_frames(request))
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
@@ -59,6 +57,7 @@ class ShotAnalyser:
                 motion=None if frame.cut else frame.tracking_motion,
                 pixel_aspect=self._pixel_aspect,
                 handover=frame.handover,
+                overlays=frame.own_overlays.opacity if frame.own_overlays else None,
             )
             self._sky.follow(scene)
         persons = self._persons.state() if self._persons else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from scenivid.effects.layers import Grading
 from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.loading import Models
 from scenivid.engine.plan import Plan
@@ -24,7 +25,8 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
-from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
+from scenivid.stages.overlays.copying import Grade
+from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions, complete_overlays
 from scenivid.stages.pipeline import Stage, check_order
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
@@ -81,9 +83,11 @@ def list_stages(
     if composite is not None:
         stages.append(composite)
     if plan.schedule.kind == "inbetweens":
-        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
+        complete = partial(complete_overlays, _content_reader(request, plan))
+        render = partial(draw_inbetweens, Dis(plan.effort))
+        stages.append(FillGaps("interpolate", render, workers, complete=complete))
     if plan.keeps_captions:
-        stages.append(KeepCaptions(backend, workers))
+        stages.append(KeepCaptions(backend, _overlay_grade(request), workers))
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too
         stages.append(FillGaps("hold", hold_drawing, workers, provides="holds"))
     check_order(stages)
@@ -215,6 +219,14 @@ def _content_reader(request: Request, plan: Plan) -> ContentReader:
     if _is_on_cuda(request, plan):
         return ContentReader(plan.format.size, overlays.cuda_overlay_network(request.device))
     return ContentReader(plan.format.size, overlays.overlay_network())
+
+
+def _overlay_grade(request: Request) -> Grade | None:
+    """The part of the colour grade that follows the model's curves, whether the model applies it or not."""
+    of_model = request.settings.model_source.grade
+    adjustments = of_model and of_model.split()[1]
+    grade = adjustments.combine_with(None) if adjustments else request.settings.effects.grade
+    return None if grade is None else Grading(grade).apply
 
 
 def _is_on_cuda(request: Request, plan: Plan) -> bool:

@@ -154,6 +154,12 @@ def masked_means(planes: Sequence[Plane], weight: Plane, sigma: float) -> list[P
     return [resize(mean, weight.shape) for mean in means]
 
 
+def fill_outlines(mask: Grey) -> Grey:
+    """Set a mask to 1 wherever it encloses an area, and return it."""
+    outlines, _ = cv.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return np.asarray(cv.drawContours(mask, outlines, -1, 1, cv2.FILLED))
+
+
 def square_kernel(radius: float) -> Grey:
     """A square structuring element; its radius is at least one pixel."""
     return np.ones((2 * max(1, round(radius)) + 1,) * 2, np.uint8)

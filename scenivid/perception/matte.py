@@ -35,6 +35,8 @@ class Matte:
     """The gain that the main face allows (`faces.headroom`); None if it wasn't measured."""
     faces: Plane | None = None
     """The parser's faces, including those that no detector finds. None unless faces are redrawn."""
+    overlays: Plane | None = None
+    """Captions and logos, which no measurement may count; below 0.5 if doubtful. None if none is known."""
 
     @property
     def clothes(self) -> Plane:

@@ -113,8 +113,12 @@ class PeopleTracker:
         motion: PlaneMotion | None,
         matte: Matte | None,
         handover: Handover,
+        overlays: Array | None = None,
     ) -> People:
-        """The people after one more frame, which has square pixels. `motion` leads to the previous one."""
+        """The people after one more frame, which has square pixels.
+
+        `motion` leads to the previous frame, and `overlays` is as in `Matte`.
+        """
         now = before.advance_clock(time_s)
         is_due = is_worth_searching(matte, before.frames)
         detections = search_frame(self.models, source, before.frames) if is_due else []
@@ -128,7 +132,7 @@ class PeopleTracker:
         faces, heads = {}, {}
         for track in tracks:
             faces[track.number], heads[track.number] = self._observe(
-                before, now, track, meshes, source, handover, now.step
+                before, now, track, meshes, source, overlays, handover, now.step
             )
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
@@ -150,7 +154,9 @@ class PeopleTracker:
                 old.track, max(*before.faces, *faces, 0) + 1, old.track is tracks[0]
             ):
                 meshes = [fresh.face if face is old.track.face else face for face in meshes]
-                seen, heads[fresh.number] = self._observe(before, now, fresh, meshes, source, handover, 1.0)
+                seen, heads[fresh.number] = self._observe(
+                    before, now, fresh, meshes, source, overlays, handover, 1.0
+                )
                 faces = {
                     one.track.number: one for one in (seen if one is old else one for one in faces.values())
                 }
@@ -176,12 +182,13 @@ class PeopleTracker:
         track: FaceTrack,
         meshes: Sequence[Face],
         source: Canvas,
+        overlays: Array | None,
         handover: Handover,
         step: float,
     ) -> tuple[Observation, Head]:
         parts = self._parse(before, track, meshes, source) if track.needs_parsing else None
         seen = carry_observation(before.faces.get(track.number), track, parts)
-        head = Head(track.face, source, seen.parts, track.grid)
+        head = Head(track.face, source, seen.parts, track.grid, overlays)
         if self.examines_hats and track.number not in before.faces:
             seen = replace(seen, headwear=find_headwear(self.parser, head))
         for person in before.persons:

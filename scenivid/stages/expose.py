@@ -11,7 +11,9 @@ import numpy as np
 from scenivid.anime.drawing.exposure import Adaptation, Reading, expose, meter
 from scenivid.anime.drawing.tone import set_tone
 from scenivid.imaging.fields import Value, resize_to, split
+from scenivid.imaging.planes import Plane
 from scenivid.imaging.trees import map_leaves
+from scenivid.perception.matte import Matte
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage, Step
@@ -33,7 +35,7 @@ class Expose(Stage):
     name = "expose"
     provides = "light"
     needs = ("analysis",)
-    uses = ("matte", "persons")
+    uses = ("matte", "overlays", "persons")
 
     @property
     def adaptation(self) -> Adaptation | None:
@@ -47,18 +49,16 @@ class Expose(Stage):
         if part.skipped:
             return part, 0.0, []
         assert part.rgb is not None
-        skin = headroom = None
+        skin = headroom = overlays = None
         subjects: Value = 0.0
         if self.layered:
-            skin, subjects = split(
-                self.backend.upload([np.stack([one.skin, one.subjects]) for one in part.mattes])
-            )
+            skin, subjects, overlays = split(self.backend.upload(list(map(_stack_planes, part.mattes))))
             headroom = self.backend.upload(
                 [np.full((1, 1, 1), one.face_headroom or 0, np.float32) for one in part.mattes]
             )
         underexposure = part.paints.underexposure if part.paints else None
-        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic, skin, headroom))
-        return part, subjects, readings
+        readings = meter(part.rgb, underexposure, self.automatic, skin, headroom, overlays)
+        return part, subjects, self.backend.unstack(readings)
 
     def _adapt(self, metered: tuple[Part, Value, list[Reading]]) -> tuple[Part, Value]:
         part, subjects, readings = metered
@@ -105,3 +105,8 @@ class Expose(Stage):
         first = map_leaves(lambda field: self.backend.upload([field]), first)
         thumbnail = resize_to(first.target.thumbnail, reading.thumbnail.shape[-2:])
         return replace(first, target=replace(first.target, thumbnail=thumbnail), thumbnail=reading.thumbnail)
+
+
+def _stack_planes(matte: Matte) -> Plane:
+    overlays = np.zeros_like(matte.skin) if matte.overlays is None else matte.overlays
+    return np.stack([matte.skin, matte.subjects, overlays])

@@ -139,3 +139,26 @@ def test_a_shaved_beard_goes_unless_the_user_has_chosen_one(choice, drawn):
     worn = [wear_looks(person, looks, {"beard": index}) for index in range(2)]
     assert [Attire.of(Accessories(), CharacterChoices(beard=choice), role).beard for role in worn] == drawn
     assert all(role.complexion.tone == 7 for role in worn)
+
+
+@pytest.mark.parametrize("skin", SKINS)
+def test_a_translucent_banner_does_not_darken_the_measured_skin(film, skin):
+    actor = Actor(skin=skin)
+    rows = slice(round(actor.y + 0.2 * actor.unit), round(actor.y + 1.1 * actor.unit))
+
+    def dim(image):
+        image[rows] = 0.7 * image[rows]
+        return image
+
+    head = film(actor, dim)
+    overlays = np.zeros(head.frame.size, np.float32)
+    overlays[rows] = 1
+    bare, covered = measure(film(actor)), measure(replace(head, overlays=overlays))
+    assert (
+        covered.covered > 0.3
+        and abs(covered.crop - bare.crop).mean() < abs(measure(head).crop - bare.crop).mean()
+    )
+    assert covered.filmed[0] == pytest.approx(bare.filmed[0], abs=0.02)
+    assert (
+        measure(replace(head, overlays=1 + 0 * overlays)).covered == measure(head).covered
+    )  # a camera window

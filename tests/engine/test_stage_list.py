@@ -30,8 +30,6 @@ def _build(**options):
 def test_no_two_stages_can_be_swapped(options):
     stages = _build(guard="on", glow=0.5, **options).stages
     for index in range(len(stages) - 1):
-        if (stages[index].name, stages[index + 1].name) == ("overlays", "persons"):  # neither reads the other
-            continue
         with pytest.raises(AssertionError, match="must come after"):
             check_order([*stages[:index], stages[index + 1], stages[index], *stages[index + 2 :]])
 

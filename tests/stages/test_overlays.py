@@ -1,6 +1,7 @@
 """The matte of the overlays is steady, and the source shows through it."""
 
 from fractions import Fraction
+from unittest.mock import Mock
 
 import cv2
 import numpy as np
@@ -8,14 +9,30 @@ import pytest
 from small_runs import read_array
 
 from scenivid import StylizeSettings, frames, stylize
+from scenivid.anime.drawing.exposure import meter
+from scenivid.effects.layers import Grading
+from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip
+from scenivid.stages.analyse.content import ContentReader
+from scenivid.stages.frame import Frame
 from scenivid.stages.overlays.cards import add_card
 from scenivid.stages.overlays.copying import copy_overlays
-from scenivid.stages.overlays.tracking import carry_overlays, track_overlays
+from scenivid.stages.overlays.stage import FindOverlays
+from scenivid.stages.overlays.tracking import (
+    Overlays,
+    anticipate_overlays,
+    carry_overlays,
+    lacks_strokes,
+    track_overlays,
+)
 
 SIZE = (96, 192)
 PAN = np.stack([np.full((12, 24), 3 / 8, np.float32), np.zeros((12, 24), np.float32)])
 """The flow of `scenery`, which moves by three pixels in each frame."""
+
+
+def as_clip(planes):
+    return Clip(np.ascontiguousarray(planes)[None], (Fraction(0),))
 
 
 def scenery(number=0):
@@ -29,13 +46,13 @@ def letters(text="Hello", left=30):
     return cv2.putText(np.zeros(SIZE, np.uint8), text, (left, 60), 0, 1, 255, 3) > 127
 
 
-def follow(shots, flow=PAN, faces=None):
+def follow(shots, flow=PAN, plane="opacity"):
     """The opacity of each frame, which is its luma, its strokes and the network's probability of them."""
     track, opacities = None, []
     for luma, strokes, probability in shots:
         luma = np.where(strokes, np.uint8(250), luma)
-        track = track_overlays(track, luma, np.float32(probability) * strokes, flow, faces)
-        opacities.append(track.overlays.opacity / 255 if track.overlays else np.zeros(SIZE))
+        track = track_overlays(track, luma, np.float32(probability) * strokes, flow)
+        opacities.append(getattr(track.overlays, plane) / 255 if track.overlays else np.zeros(SIZE))
     return opacities
 
 
@@ -68,30 +85,62 @@ def test_a_late_decision_fades_in():
     assert [one[letters()].mean() for one in shown] == pytest.approx([0, 0, 0.34, 0.68, 1, 1, 1], abs=0.02)
 
 
-def test_a_face_is_uncovered_by_a_certain_caption_but_not_by_its_teeth():
-    face = np.ones((8, 16), np.float32)
-    teeth = follow(
-        ((scenery(n), letters(left=60 - 3 * n), 0.995 if n else 0.8) for n in range(4)), faces=face
+def test_a_caption_that_shrinks_and_fades_in_is_no_sign():
+    track = None
+    flow = np.indices(SIZE, np.float32)[::-1] - np.float32([96, 48])[:, None, None]
+    for number, probability in enumerate([0.5, 0.6, 0.96]):
+        zoom = cv2.getRotationMatrix2D((96, 48), 0, 1.3 * 0.95**number)
+        strokes = cv2.warpAffine(np.float32(letters("Hello you", 25)), zoom, SIZE[::-1])
+        luma = np.uint8(150 + 20 * (number + 1) * strokes)
+        track = track_overlays(track, luma, probability * strokes, 0.053 * flow)
+    assert track.overlays.opacity[strokes > 0.5].min() == 255
+
+
+@pytest.mark.parametrize("speed", [3, 14])
+def test_a_fast_logo_stays_whole_where_the_network_does_not_run(speed):
+    before, now = (np.roll(letters("RM", 70), shift, 0) for shift in (0, speed))
+    track = track_overlays(None, np.where(before, np.uint8(250), np.uint8(90)), np.float32(before), None)
+    flow = np.stack([np.zeros(SIZE, np.float32), np.full(SIZE, -speed, np.float32)])
+    overlays = carry_overlays(track, np.where(now, np.uint8(250), np.uint8(90)), flow).overlays
+    assert overlays.opacity[now].min() == 255
+
+
+def test_an_inbetween_gets_the_letters_of_the_next_drawing_that_it_already_shows():
+    first, second, third = letters("on", 0), letters("and", 50), letters("on", 130)
+    own, later = (
+        track_overlays(None, scenery(), np.float32(one), None).overlays
+        for one in (first, first | second | third)
     )
-    caption = follow(((scenery(n), letters(), 0.995) for n in range(4)), faces=face)
-    assert np.max(teeth) == 0
-    assert min(one[letters()].min() for one in caption) == 1
+    assert lacks_strokes(own, later) and lacks_strokes(None, later) and not lacks_strokes(later, later)
+    opacity = anticipate_overlays(own, later, np.float32(first | second)).opacity
+    assert opacity[first | second].min() == 255 and opacity[third].max() == 0
 
 
-def test_a_drawn_face_that_passes_for_an_emoji_stays_drawn_beside_a_kept_caption():
-    head = cv2.circle(np.zeros(SIZE, np.uint8), (160, 48), 24, 1, -1) > 0
-    faces = np.float32(head[::4, ::4])
-    faces[:8, :28] = 1  # a larger face, which nothing covers
-    shots = [(scenery(), head | letters(), 0.995)] * 3
-    assert follow(shots, flow=None)[-1][head].min() == 1
-    for shown in follow(shots, flow=None, faces=faces):
-        assert shown[head].max() == 0 and shown[letters()].min() == 1
+@pytest.mark.parametrize(
+    ("probability", "speed", "certainty"),
+    [(0.995, 0, 1), (0.95, 0, 0), (0.995, 3, 0)],
+    ids=["caption", "doubt", "sign"],
+)
+def test_only_a_clear_overlay_that_was_not_filmed_is_certain(probability, speed, certainty):
+    shots = [(scenery(n), letters(left=60 - speed * n), probability) for n in range(4)]
+    strokes = shots[-1][1]
+    assert follow(shots)[-1][strokes].min() == 1
+    assert follow(shots, plane="certain")[-1][strokes].mean() == pytest.approx(certainty, abs=0.01)
+
+
+def test_a_matte_that_the_network_has_lost_ends_in_identical_frames():
+    stage = FindOverlays(
+        ContentReader(SIZE, Mock(side_effect=[np.float32(letters())] + [0 * scenery()] * 12))
+    )
+    still = as_clip(np.broadcast_to(np.where(letters(), np.uint8(250), scenery()), (3, *SIZE)))
+    shown = [stage(Frame(still, number, cut=not number)).own_overlays for number in range(13)]
+    assert shown[1] is not None and shown[-1] is None
 
 
 @pytest.mark.parametrize("moves", [False, True])
 def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
     before, now = letters(left=60), letters(left=60 - 3 * moves)
-    track = track_overlays(None, np.where(before, np.uint8(250), scenery()), np.float32(before), None, None)
+    track = track_overlays(None, np.where(before, np.uint8(250), scenery()), np.float32(before), None)
     overlays = carry_overlays(track, np.where(now, np.uint8(250), scenery(1)), PAN).overlays
     assert overlays.opacity[now].min() == 255 and overlays.fixed.any() != moves
 
@@ -108,27 +157,77 @@ def test_a_skipped_frame_gets_its_overlays_where_its_own_source_has_them(moves):
 )
 def test_only_a_card_keeps_its_background(colour, shading, has_logo, is_kept):
     rgb = np.uint8(255 * (np.reshape(colour, (3, 1, 1)) + np.linspace(0, shading, SIZE[1]) + np.zeros(SIZE)))
-    track = track_overlays(None, scenery(), np.float32(letters() & has_logo), None, None)
+    track = track_overlays(None, scenery(), np.float32(letters() & has_logo), None)
     overlays, _ = add_card(track.overlays, None, rgb)
     assert (overlays is not None and overlays.opacity[5, 5] == 255) == is_kept
 
 
 def test_a_card_fades_in_unless_it_follows_a_cut():
     rgb = np.uint8(np.reshape((50, 128, 64), (3, 1, 1)) + np.zeros(SIZE))
-    logo = track_overlays(None, scenery(), np.float32(letters()), None, None).overlays
+    logo = track_overlays(None, scenery(), np.float32(letters()), None).overlays
     cards = [0.0]
     for overlays in [logo] + [None] * 19:
         cards.append(add_card(overlays, cards[-1], rgb)[1])
     assert cards[-1] == 1 and 0 <= np.diff(cards).min() <= np.diff(cards).max() < 0.1
 
 
-def test_a_title_on_a_painted_sky_has_no_rim_of_the_filmed_one():
+@pytest.mark.parametrize("has_matte", [False, True])
+def test_the_backdrop_of_a_subject_is_no_card(has_matte):
+    rgb = np.uint8(np.reshape((136, 135, 142), (3, 1, 1)) + np.zeros(SIZE))
+    rgb[:, 56:, 140:180] = 60
+    subject = np.float32(rgb[0] == 60)
+    matte = Matte(subject, subject, 0 * subject, 0 * subject) if has_matte else None
+    caption = track_overlays(None, scenery(), np.float32(letters()), None).overlays
+    assert add_card(caption, None, rgb, matte) == add_card(caption, 0.0, rgb, matte) == (caption, 0)
+    assert 0.9 < add_card(caption, 1.0, rgb, matte)[1] < 1
+
+
+def copy(filmed, drawn, opacity, certain=None, grade=None):
+    overlays = Overlays(opacity, opacity, opacity if certain is None else certain)
+    return copy_overlays(as_clip(filmed), as_clip(drawn), overlays, grade=grade).array[0]
+
+
+def widen(strokes, side=7):
+    return cv2.dilate(255 * strokes.view(np.uint8), np.ones((side, side), np.uint8))
+
+
+def plain(colour):
+    return np.broadcast_to(np.uint8(colour)[:, None, None], (3, *SIZE))
+
+
+@pytest.mark.parametrize(
+    ("wall", "painted"),
+    [((235,) * 3, (60, 140, 230)), ((180, 175, 170), (188, 184, 182))],
+    ids=["sky", "wall"],
+)
+@pytest.mark.parametrize("side", [7, 21])
+def test_a_title_has_no_rim_of_the_filmed_background(wall, painted, side):
     title = letters()
-    filmed = np.where(title, 20, np.full((3, *SIZE), 235)).astype(np.uint8)
-    painted = np.broadcast_to(np.uint8([60, 140, 230])[:, None, None], filmed.shape).copy()
-    opacity = cv2.dilate(255 * title.view(np.uint8), np.ones((7, 7), np.uint8))
-    (result,) = copy_overlays(*(Clip(one[None], (Fraction(0),)) for one in (filmed, painted)), opacity).array
-    assert np.array_equal(result, np.where(title, filmed, painted))
+    filmed = np.where(title, np.uint8(20), plain(wall))
+    result = copy(filmed, plain(painted), widen(title, side))
+    assert np.array_equal(result, np.where(title, filmed, plain(painted)))
+
+
+def test_white_letters_keep_their_contrast_on_a_shirt_that_is_drawn_lighter():
+    title = letters()
+    result = copy(np.where(title, np.uint8(250), plain((195,) * 3)), plain((235,) * 3), widen(title))
+    beside = (widen(title, 3) > 0) & ~title
+    assert result[:, title].min() == 250 and result[:, beside].mean() < 205
+
+
+def test_outlined_white_letters_stay_white_on_white():
+    title = letters()
+    filmed = np.where((widen(title, 5) > 0) & ~title, np.uint8(0), plain((250,) * 3))
+    assert copy(filmed, plain((236, 240, 250)), widen(title, 9))[:, title].min() == 250
+
+
+def test_only_a_certain_overlay_escapes_the_grade():
+    caption, doubtful = letters("one", 10), letters("two", 110)
+    filmed = np.where(caption | doubtful, plain((240, 200, 30)), plain((40, 70, 120)))
+    grade = Grading(lambda rgb: np.broadcast_to(rgb.mean(0), rgb.shape)).apply
+    result = copy(filmed, plain((90,) * 3), widen(caption | doubtful), widen(caption, 3), grade)
+    assert np.array_equal(result[:, caption], filmed[:, caption])
+    assert np.ptp(result, axis=0)[~caption].max() <= 2 and result[:, doubtful].min() > 150
 
 
 @pytest.mark.parametrize("speed", [0, 1])
@@ -185,6 +284,16 @@ def test_captions_are_as_filmed(scale, options):
     assert errors[:, : 60 * scale].mean() > 3
 
 
+@pytest.mark.parametrize("opacity", [1, 0.5])
+def test_coloured_overlays_leave_black_and_white_footage_grey(opacity):
+    (captioned_image,), mask = captioned(1)
+    grey = np.repeat(captioned_image[..., :1], 3, 2)
+    image = np.where(mask[..., None], captioned_image, grey)
+    image[:30] = grey[:30] * (1 - opacity) + opacity * np.array([220, 20, 30])
+    plain_tint, tint = (np.ptp(run([one])[0, 45:100], axis=2).mean() for one in (grey, image))
+    assert tint < plain_tint + 0.5 < 2
+
+
 def test_only_anime_and_scene_keep_captions_by_default():
     kept = {
         name for name in ("anime", "scene", "ink", "cel", "dusk") if StylizeSettings(name).captions == "keep"
@@ -212,3 +321,17 @@ def test_captions_are_kept_in_batches_on_cuda(monkeypatch, tmp_path, name):
     errors = np.abs(result - plain).max(1)
     assert report.settings["device"] == "cuda"
     assert (errors[:, mask] > 2).mean() < 0.01 and errors[:, :60].mean() > 3
+
+
+def test_the_light_is_metered_without_the_overlays():
+    rng = np.random.default_rng(0)
+    dim = cv2.resize(rng.uniform(0.1, 0.3, (12, 24, 3)), SIZE[::-1]).transpose(2, 0, 1).astype(np.float32)
+    banner = np.zeros((1, *SIZE), np.float32)
+    banner[:, 60:84] = 1
+    image = np.where(banner, np.float32([1, 0.9, 0.6])[:, None, None], dim)
+    bare, counted, ignored = (
+        meter(*one).light for one in ([dim], [image], [image, None, True, None, None, banner])
+    )
+    assert counted.gain < 0.8 * bare.gain
+    for name in ("gain", "cooling", "key", "daylight"):
+        assert getattr(ignored, name) == pytest.approx(getattr(bare, name), abs=0.02)

@@ -119,7 +119,7 @@ def test_a_held_frame_leaves_the_matte_of_the_overlays_in_place() -> None:
     drawing = Clip(np.stack([logo] * 3)[None], (Fraction(0),))
     view = np.array([[1, 0, 0.05], [0, 1, 0], [0, 0, 1]])
     choice = SimpleNamespace(camera=SimpleNamespace(view=view), fixed_edges=None)
-    for overlays, stays in ((Overlays(logo, logo), True), (Overlays(logo, 0 * logo), False)):
+    for overlays, stays in ((Overlays(logo, logo, logo), True), (Overlays(logo, 0 * logo, logo), False)):
         held = Frame(drawing, 1, choice=choice, overlays=(overlays,))
         (result,) = hold_drawing([held], Frame(drawing, 0, result=drawing), None)
         assert np.array_equal(result.array, drawing.array) == stays

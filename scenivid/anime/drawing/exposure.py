@@ -1,9 +1,9 @@
 """Meters the light of a shot, and corrects exposure and white balance before `tone` and the model.
 
 The correction applies to the whole frame, skin included. Exposure is metered from the whitest details,
-because a dark subject is not underexposed, and a blank sky doesn't expose the ground. White titles are
-left out. A colour cast is the
-warmth that even the coolest bright colours have, so a sunset with blue shade or a white sun has none.
+because a dark subject is not underexposed, and a blank sky doesn't expose the ground. Overlays and white
+titles are left out. A colour cast is the warmth that even the coolest bright colours have, so a sunset with
+blue shade or a white sun has none.
 """
 
 from __future__ import annotations
@@ -98,6 +98,15 @@ _CAST_SHOWS = (0.15, 0.4)
 """Level over which the correction sets in. Darker colours, such as very dark skin, would turn grey."""
 _MONOCHROME = (0.008, 0.02)
 """Mean spread of the channels over which footage changes from black and white to colour."""
+_GREY = (0.004, 0.012)
+_MOSTLY = (0.35, 0.55)
+"""The same for one pixel, and the share of such pixels over which the footage itself has colour."""
+_LEAST_SKIN = 2e-4
+"""Share of the frame below which skin says little about that."""
+_FOOTAGE = (0.2, 0.02)
+"""The matte of the overlays over which a pixel comes to be metered."""
+_LEAST_FOOTAGE = 1e-4
+"""The weight of the others, in case nothing else is left."""
 _SIDE_CONTRAST = 0.06
 """Difference in luma between the upper corners at which the light comes fully from one side."""
 _USUAL_SIDE = -0.5
@@ -198,6 +207,7 @@ def meter(
     automatic: bool = True,
     skin: Field | None = None,
     headroom: Field | None = None,
+    overlays: Field | None = None,
 ) -> Reading:
     """Meter RGB in 0..1 at the inference size.
 
@@ -206,13 +216,18 @@ def meter(
         automatic: False describes the light, but corrects nothing.
         skin: a matte of any size.
         headroom: `Matte.face_headroom`, or 0 where that is unknown. Unlike the share of `skin`, it is
-            the same in a wide shot and in a close-up.
+            the same in a wide shot and in a close-up. With None, faces don't limit the gain.
+        overlays: `Matte.overlays`.
     """
     small = shrink(rgb, 2)
+    footage: Value = 1.0
+    if overlays is not None:
+        footage = ramp(resize_to(overlays, small.shape[-2:]), *_FOOTAGE) + _LEAST_FOOTAGE
+        small = lerp(small, image_mean(small * footage) / image_mean(footage), 1 - minimum(footage, 1.0))
     red, green, blue = split(small)
     luma = rgb_luma(small)
     level = log(luma + _FLARE)
-    scenery = 1 - resize_to(_find_titles(rgb), luma.shape[-2:])
+    scenery = footage * (1 - resize_to(_find_titles(rgb), luma.shape[-2:]))
     detail = (
         ramp(abs(level - gaussian_filter(level, 1.0)), *_DETAIL) * scenery + _BLANK_WEIGHT * scenery + 1e-6
     )
@@ -225,8 +240,9 @@ def meter(
 
     gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
     gain = clip(gain, 1, _MAX_GAIN)
-    cautious = gain if skin is None else lerp(gain, 1, ramp(image_mean(skin), *_PORTRAIT))
-    gain = cautious if headroom is None else where_less(headroom, 1.0, cautious, minimum(gain, headroom))
+    if skin is not None and headroom is not None:
+        cautious = lerp(gain, 1, ramp(image_mean(skin), *_PORTRAIT))
+        gain = where_less(headroom, 1.0, cautious, minimum(gain, headroom))
     if underexposure is not None:
         for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
         gain = maximum(gain, minimum(for_faces, _MAX_FACE_GAIN))
@@ -252,7 +268,7 @@ def meter(
         levels=levels,
         key=levels.apply(clip(gain * image_mean(luma * weights) / image_mean(weights))),
         daylight=daylight,
-        colour=ramp(spread, *_MONOCHROME),
+        colour=ramp(spread, *_MONOCHROME) * _rate_colour(brightest - whiteness, weights, skin, footage),
         side=clip(side + _USUAL_SIDE, -1, 1),
     )
     return Reading(light, thumbnail)
@@ -266,6 +282,16 @@ def expose(rgb: Field, light: Light, amount: float) -> Field:
 def white_balance(light: Light, amount: float) -> tuple[Field, ...]:
     """The factors of red, green and blue that remove the cast by an `amount` of 0..1."""
     return tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
+
+
+def _rate_colour(spread: Field, weights: Field, skin: Field | None, footage: Value) -> Field:
+    """0 if neither the frame nor its skin is mostly coloured. The rest may be a banner that was missed."""
+    is_coloured = ramp(spread, *_GREY)
+    share = image_mean(is_coloured * weights) / image_mean(weights)
+    if skin is not None:
+        bare = footage * square(resize_to(skin, spread.shape[-2:]))
+        share = maximum(share, image_mean(is_coloured * bare) / (image_mean(bare) + _LEAST_SKIN))
+    return ramp(share, *_MOSTLY)
 
 
 def _find_titles(rgb: Field) -> Field:

@@ -80,6 +80,7 @@ def measure_head(head: Head, matte: Matte) -> FilmedHead | None:
     covered_crop = view.read(head.frame)
     crop = cover.paint_out(covered_crop, view)
     skin *= 1 - cover.on(view)
+    hair *= ~head.find_overlays(view)
     filmed = [
         _average_lit(crop[_FACE], skin[_FACE]),
         _average_lit(crop[_AROUND_FACE], hair[_AROUND_FACE]),

@@ -61,7 +61,7 @@ class SourceFrame:
 
     @cached_property
     def light(self) -> SceneLight:
-        return SceneLight.meter(read_rgb(self.clip, self.matte.size))
+        return SceneLight.meter(read_rgb(self.clip, self.matte.size), self.matte)
 
 
 @dataclass(frozen=True, eq=False)

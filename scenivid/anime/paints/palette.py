@@ -18,6 +18,7 @@ from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.colours import TONES, Hair, PersonColours, apparent_tone, skin_colour
+from scenivid.perception.matte import Matte
 
 # Artwork.
 _SKIN_PAINTS = np.array([
@@ -76,6 +77,8 @@ _FILL = (1.15, 2.0)
 """The most by which skin is brightened beyond the scene's exposure, at night and by day."""
 _KNOWN_FILL = (1.15, 2.5)
 """The same for a known tone. The reserve keeps its paint in a slightly dimmer shot."""
+_LEAST_WEIGHT = 1e-4
+"""Of an overlay in that mean, in case nothing else is left."""
 _POOR_LIGHT = 0.1
 """The least `ColourView.lighting`."""
 
@@ -112,13 +115,16 @@ class SceneLight:
     """A factor of RGB, at most 1, with which the surroundings tint pale paints at night."""
 
     @classmethod
-    def meter(cls, rgb: Array) -> SceneLight:
-        """Meter a frame, [3, h, w]."""
-        light = meter(rgb).light
+    def meter(cls, rgb: Array, matte: Matte | None = None) -> SceneLight:
+        """Meter a frame, [3, h, w], at the size of its matte."""
+        skin = None if matte is None else matte.skin[None]
+        overlays = None if matte is None or matte.overlays is None else matte.overlays[None]
+        light = meter(rgb, skin=skin, overlays=overlays).light
         gain, daylight, colour = (
             np.asarray(one).item() for one in (light.gain, light.daylight, light.colour)
         )
-        mean = rgb.mean((1, 2)) + _FLARE
+        weights = None if overlays is None else (overlays[0] == 0) + _LEAST_WEIGHT
+        mean = np.average(rgb, (1, 2), weights) + _FLARE
         return cls(
             gain,
             daylight,

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.canvas import Box, Canvas
-from scenivid.imaging.filters import masked_means, square_kernel
+from scenivid.imaging.filters import fill_outlines, masked_means, square_kernel
 from scenivid.imaging.placement import place, to_host
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import smoothstep
@@ -83,12 +83,6 @@ def keep_overlays(alpha: Plane, source: Canvas, overlays: Grey) -> None:
 def weigh_sky(alpha: Plane, excluded: Grey | NDArray[np.bool_]) -> Plane:
     """The weights for `cut_from_sky`. The ground counts only where a part has no sky."""
     return np.asarray((to_host(alpha) + 1e-3) * (excluded == 0))
-
-
-def fill_outlines(mask: Grey) -> Grey:
-    """Set a mask to 1 wherever it encloses an area, and return it."""
-    outlines, _ = cv.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
-    return np.asarray(cv.drawContours(mask, outlines, -1, 1, cv2.FILLED))
 
 
 def to_window(box: Box) -> tuple[slice, slice]:

@@ -159,7 +159,7 @@ class Fade:
 
 def follow_fade(before: Fade | None, scene: Scene, elapsed_s: float, later: LaterFrames | None) -> Fade:
     """Update with the next frame; `before` is None at a cut. Without `later`, nothing is looked ahead."""
-    levels = _measure(scene.small)
+    levels = _measure(scene.footage)
     handover = scene.handover
     if before is None:
         return _begin(scene, levels, later, after_black=False)

@@ -168,7 +168,7 @@ class Sky:
     def follow(self, scene: Scene) -> tuple[SkyState, float]:
         """Advance to a frame without drawing; return the state, and the brightness of its highlights."""
         given = _adopt(self._first, scene) if self._first and scene.number == 0 else None
-        _ = scene.small  # computed here, where it holds up no other frame
+        _ = scene.footage  # computed here, where it holds up no other frame
         with scene.turn.in_order("sky fade"):
             elapsed_s = 0.0 if scene.cut else clamp(float(scene.time_s) - self._time_s, *_ELAPSED_S)
             earlier = None if scene.cut else self._fade
@@ -176,7 +176,7 @@ class Sky:
             self._fade = fade
             self._time_s = float(scene.time_s)
         scene = fade.undo(scene)
-        highlights = read_highlights(scene.small)
+        highlights = read_highlights(scene.footage)
         if scene.motion is not None and self._presence and self._presence.opacity:
             _ = scene.motion.camera  # for the same reason
         with scene.turn.in_order("sky presence"):
@@ -224,7 +224,7 @@ class Sky:
     def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
         time_s = float(scene.time_s)
         before = None if scene.cut else self._shot
-        midtone = read_midtone(scene.small, presence.shown)
+        midtone = read_midtone(scene.footage, presence.shown)
         hour = self._hour if self._hour in HOURS else "day"
         shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
         handover = scene.handover
@@ -239,9 +239,9 @@ class Sky:
 
         grey, valid = _tracked_image(scene)
         seen = shot.hour
-        if self._hour == "auto" and (reading := read_sky(scene.small, presence.shown)):
+        if self._hour == "auto" and (reading := read_sky(scene.footage, presence.shown)):
             seen, lit_ground = reading
-            mood = read_mood(scene.small, presence.shown, seen, lit_ground)
+            mood = read_mood(scene.footage, presence.shown, seen, lit_ground)
             if not self._is_eager:
                 shot = _follow_fit(shot, mood, handover, elapsed_s)
             shot = replace(shot, mood=shot.mood.approach(mood, rate) if shot.mood else mood)
@@ -268,7 +268,7 @@ class Sky:
         """Lay out new clouds for the probability of `sky`, and fix them to this frame."""
         inside = sky * _inside(scene, scene.small.shape)
         disc = find_disc(scene.small, inside)
-        rgb = scene.small if disc is None else erase_disc(scene.small, inside, disc)
+        rgb = scene.footage if disc is None else erase_disc(scene.footage, inside, disc)
         layout = compose(rgb, inside, scene.time_s, shot.hour, self._variation)
         if disc is not None:
             layout = place_sun(layout, float(disc.centre[0, 0]))

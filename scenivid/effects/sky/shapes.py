@@ -20,12 +20,11 @@ from scenivid.effects.sky.cutting import (
     FAINTEST,
     Cut,
     cut_from_sky,
-    fill_outlines,
     to_window,
     weigh_sky,
 )
 from scenivid.imaging.canvas import Box, Canvas
-from scenivid.imaging.filters import masked_mean, square_kernel, to_uint8, wide_blur
+from scenivid.imaging.filters import fill_outlines, masked_mean, square_kernel, to_uint8, wide_blur
 from scenivid.imaging.placement import place, to_host
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range

@@ -9,6 +9,7 @@ import logging
 import time
 from collections.abc import Generator
 from contextlib import closing, suppress
+from dataclasses import replace
 from math import ceil, inf
 from pathlib import Path
 
@@ -25,10 +26,13 @@ from scenivid.machine import atomic
 from scenivid.motion.handover import Handover
 from scenivid.perception.labels.labeller import Labeller, Labels
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
+from scenivid.perception.overlays import overlay_network
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.pixels import Clip
+from scenivid.stages.analyse.content import ContentReader
+from scenivid.stages.overlays.tracking import track_overlays
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.sampling import read_frames, spread_frames
@@ -143,10 +147,14 @@ class Surveyor:
     def _view_frame(self, clip: Clip) -> list[FaceView]:
         time_s = float(clip.pts[0] - self._source.info.start)
         canvas = Canvas.of(clip)
-        people = self._tracker.track(People(), canvas, time_s, None, None, Handover())
+        height, width = size = parser_input_size(*canvas.size)
+        content = ContentReader(canvas.size, overlay_network()).read(clip)
+        overlays = track_overlays(None, content.luma, content.overlays, None).mark((height // 2, width // 2))
+        people = self._tracker.track(People(), canvas, time_s, None, None, Handover(), overlays)
         if not people.persons:
             return []
-        classes = self._tracker.parser(cv.merge(list(read_rgb(clip, parser_input_size(*canvas.size)))))
-        _, matte = Labeller().label(Labels(), people, canvas, Matte(*matte_planes(classes)), None, Handover())
+        classes = self._tracker.parser(cv.merge(list(read_rgb(clip, size))))
+        parsed = replace(Matte(*matte_planes(classes)), overlays=overlays)
+        _, matte = Labeller().label(Labels(), people, canvas, parsed, None, Handover())
         assert matte is not None
         return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)

@@ -86,6 +86,8 @@ class Cover:
         lettering = inside & (head.thin_objects[window] > 0)
         is_ink = head.source[window][..., :2].min(2) > _INK
         patches = [one for one in _list_patches(lettering, core, least_px) if is_ink[one].mean() > _INKED]
+        if (overlaid := inside & head.find_overlays(head.view)[window]).any():
+            patches.append(overlaid)
         patches += _find_tinted(tint, inside, skin, least_px)
         is_plain = inside & is_bald & (head.plane(EYE, BROW)[window] < _LIKELY)
         patches += _find_flat(relative, is_plain, skin, least_px)

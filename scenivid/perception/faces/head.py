@@ -48,6 +48,7 @@ _CERTAIN = (0.5, 0.9)  # a ramp of the parser's probability
 _FAINTEST_BEARD = 0.05  # the same below which it has found no trace of one
 _FAINTEST_MOUTH = 0.15
 _OWN_MOUTH = np.array([(0, 0.7), (1.4, 0.8)])  # an ellipse: its offset from the middle of the face, and radii
+_MOST_OVERLAID = 0.7  # the share of a face from which a camera window has been taken for an overlay
 _SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
@@ -147,6 +148,8 @@ class Head:
     parts: Array
     """The result of `parse_head`."""
     grid: HeadGrid
+    overlays: Array | None = None
+    """`Matte.overlays`."""
 
     def with_frame(self, frame: Canvas) -> Head:
         """The same head with another copy of its frame. It keeps the planes that have been computed."""
@@ -161,6 +164,15 @@ class Head:
     def read(self, view: View, border: int = cv2.BORDER_REPLICATE) -> Array:
         """The frame on a grid that is given in head coordinates, RGB."""
         return view.then(self.face.matrix).read(self.frame, border)
+
+    def find_overlays(self, view: View) -> Array:
+        """True on captions and logos, on a grid of the frame. A matte that has most of the face is wrong."""
+        if self.overlays is not None:
+            to_matte = invert(View.over((0, 0, *self.frame.size[::-1]), self.overlays.shape).matrix)
+            probes = map_points(compose(to_matte, self.face.matrix), self.probes)
+            if sample_at(self.overlays, probes).mean() < _MOST_OVERLAID:
+                return np.asarray(warp_affine(self.overlays, compose(to_matte, view.matrix), view.size) > 0.5)
+        return np.zeros(view.size, bool)
 
     @cached_property
     def view(self) -> View:

@@ -1,39 +1,90 @@
-"""Copies a frame's source through the matte of its overlays.
+"""Puts a frame's overlays in front of its result. This is the only place that copies them from the source.
 
-The matte is wider than the strokes, so it also covers the lines that a style draws around them. Where the
-background has a quite different colour in the result, as under a painted sky, that rim is left out.
-Differences of colour are summed over luma, Cb and Cr.
+Inside a face that is drawn, nothing is copied, whatever the matte says. `inks` redraws the opaque strokes
+that the frame has there.
+
+Elsewhere, the matte is wider than the strokes, so it also covers the lines that a style draws around them.
+That rim gets the colour of the drawn background. Differences of colour are summed over luma, Cb and Cr.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import masked_means
-from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.filters import fill_outlines, gaussian_blur, masked_means, square_kernel
+from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
+from scenivid.imaging.windows import find_window
+from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.formats import convert_layout
+from scenivid.stages.overlays.faces import map_features, map_protection
+from scenivid.stages.overlays.inks import FaceRegion, Mask, find_strokes
+from scenivid.stages.overlays.tracking import Overlays
 from scenivid.video.yuv import rgb_to_stored
 
+Grade = Callable[[Canvas], None]
+"""Changes the colours of a canvas in place."""
+
+# Lengths are in pixels of the matte.
 _REDUCTION = 4
 _BACKGROUND_SIGMA = 1.5
 """The background's colour is taken at the size of the matte divided by this factor, within this sigma."""
-_REPLACED = (40 / 255, 70 / 255)
-"""Difference between the two backgrounds over which a rim would show."""
 _BACKGROUND = (30 / 255, 12 / 255)
 """Difference from the filmed background over which a pixel belongs to the rim."""
+_WHITE = 0.9
+_REPLACED = (40 / 255, 70 / 255)
+"""Outlined letters of this luma aren't rim, even on white, until the backgrounds differ by this much."""
+_OUTLINES = square_kernel(4)
+"""How far from a stroke the rim is needed."""
+_LEGIBLE = (0.3, 0.18)
+"""The contrast of a stroke with the drawn background over which it comes to need a shadow."""
+_SHADOW_SIGMA = 2.0
+_SHADOW = (0.0, 0.3)
+"""A blur of the strokes, and a ramp of the result that makes that shadow."""
+_EDGE_REACH = 2
+"""The distance within which a sharp edge is complete."""
+_CONTEXT = 24
+"""The surroundings in which strokes on a face are examined."""
 
 
-def copy_overlays(source: Clip | StoredClip, result: Clip | StoredClip, opacity: Grey) -> Clip | StoredClip:
-    """Return the result of one frame with its overlays as filmed. `opacity` has any size, and isn't all 0."""
-    canvas = Canvas.of(result)
-    band = RowBand.around(opacity, canvas.size[0])
-    filmed, drawn = band.crop_canvas(_read_like(source, result)), band.crop_canvas(canvas)
-    drawn.mix(filmed, _remove_rim(band.crop(opacity) / np.float32(255), filmed, drawn))
+def copy_overlays(
+    source: Clip | StoredClip,
+    result: Clip | StoredClip,
+    overlays: Overlays,
+    faces: Sequence[HeadPlace] = (),
+    grade: Grade | None = None,
+) -> Clip | StoredClip:
+    """Return the result of one frame with its overlays.
+
+    Args:
+        overlays: their opacity isn't all 0.
+        faces: those that are drawn.
+        grade: is applied to what isn't certainly an overlay.
+    """
+    canvas, filmed = Canvas.of(result), _read_like(source, result)
+    opacity = np.divide(overlays.opacity, 255, dtype=np.float32)
+    protected = map_protection(faces, overlays.opacity if overlays.on_card is None else overlays.on_card)
+    if (on_faces := (opacity > 0) & (protected > 0)).any():
+        _redraw_strokes(canvas, filmed, opacity, on_faces, faces)
+    band = RowBand.around(overlays.opacity, canvas.size[0])
+    drawn, filmed = band.crop_canvas(canvas), band.crop_canvas(filmed)
+    share = band.crop(opacity * (1 - protected))
+    shown = filmed
+    if grade is not None:
+        grade(shown := filmed.copy())
+    certain = band.crop(overlays.certain) / np.float32(255)
+    if overlays.on_card is None:
+        rim, needed = _recolour_rim(shown, filmed, drawn, band.crop(opacity))
+        share, certain = share * needed, resize(certain, rim.shape) * (1 - rim)
+    if grade is not None:
+        shown.mix(filmed, certain)
+    drawn.mix(shown, share)
     return canvas.as_clip(result)
 
 
@@ -45,19 +96,50 @@ def _read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
     return Canvas.of(convert_layout(stored, result.layout))
 
 
-def _remove_rim(share: Plane, filmed: Canvas, drawn: Canvas) -> Plane:
-    size = tuple(-(-side // _REDUCTION) for side in share.shape)
-    covered = resize(share, size) > 0
-    before, after = (
-        masked_means(_read_planes(one, size), np.asarray(~covered, np.float32), _BACKGROUND_SIGMA)
-        for one in (filmed, drawn)
+def _recolour_rim(shown: Canvas, filmed: Canvas, drawn: Canvas, opacity: Plane) -> tuple[Plane, Plane]:
+    """Give the rim in `shown` the colour of the drawn background. Return it, and 1 near the strokes."""
+    size = tuple(-(-side // _REDUCTION) for side in opacity.shape)
+    uncovered = np.asarray(resize(opacity, size) == 0, np.float32)
+    before, copied, after = (
+        masked_means(_read_planes(one, size), uncovered, _BACKGROUND_SIGMA) for one in (filmed, shown, drawn)
     )
-    replaced = ramp(_measure_distance(before, after), *_REPLACED)
-    if not replaced[covered].any():
-        return share
     background = [resize(plane, filmed.size) for plane in before]
     rim = ramp(_measure_distance(_read_planes(filmed, filmed.size), background), *_BACKGROUND)
-    return np.asarray(resize(share, filmed.size) * (1 - rim * resize(replaced, filmed.size)))
+    replaced = ramp(_measure_distance(before, after), *_REPLACED)
+    is_fill = (fill_outlines((rim < 0.5).view(np.uint8)) > 0) & (filmed.luma > _WHITE)
+    rim *= 1 - is_fill * (1 - resize(replaced, filmed.size))
+    strokes = 1 - resize(rim, opacity.shape)
+    shifts = [new - old for old, new in zip(copied, after, strict=True)]
+    shadow = _find_shadow(resize(filmed.luma, opacity.shape), strokes, before[0], after[0])
+    shifts[0] = resize(shifts[0], opacity.shape) * (1 - shadow)
+    for plane, shift in zip((shown.luma, *shown.chroma), shifts, strict=True):
+        plane += resize(rim, plane.shape) * resize(shift, plane.shape)
+    return rim, cv.dilate(strokes, _OUTLINES)
+
+
+def _find_shadow(luma: Plane, strokes: Plane, filmed: Plane, drawn: Plane) -> Plane:
+    """1 where the rim keeps its luma, because its letters would be illegible on the drawn background."""
+    lightest, darkest = cv.dilate(luma, _OUTLINES), cv.erode(luma, _OUTLINES)
+    filmed, drawn = resize(filmed, luma.shape), resize(drawn, luma.shape)
+    contrast = np.where(lightest - filmed > filmed - darkest, lightest - drawn, drawn - darkest)
+    is_near = ramp(gaussian_blur(strokes, _SHADOW_SIGMA), *_SHADOW)
+    return np.asarray(is_near * ramp(contrast, *_LEGIBLE))
+
+
+def _redraw_strokes(
+    canvas: Canvas, filmed: Canvas, opacity: Plane, on_faces: Mask, faces: Sequence[HeadPlace]
+) -> None:
+    """Draw the strokes that the source has under a matte, around a part of that."""
+    spans = zip(find_window(on_faces, _CONTEXT), opacity.shape, canvas.size, strict=True)
+    rows, columns = (
+        slice(part.start * side // own, min(part.stop, own) * side // own) for part, own, side in spans
+    )
+    box = columns.start, rows.start, columns.stop, rows.stop
+    planes = opacity, opacity * on_faces, map_features(faces, opacity.shape)
+    matte, share, features = (resize(plane, canvas.size)[rows, columns] for plane in planes)
+    reach = round(_EDGE_REACH * max(canvas.size[0] / len(opacity), 1))
+    strokes = find_strokes(FaceRegion(255 * filmed.read(box), matte > 0, features > 0.5, reach))
+    canvas.over(box, strokes.rgb / 255, strokes.opacity * share)
 
 
 def _read_planes(canvas: Canvas, size: tuple[int, ...]) -> list[Plane]:

@@ -7,21 +7,37 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.overlays.cards import add_card
-from scenivid.stages.overlays.copying import copy_overlays
-from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
+from scenivid.stages.overlays.copying import Grade, copy_overlays
+from scenivid.stages.overlays.faces import find_faces
+from scenivid.stages.overlays.tracking import (
+    Overlays,
+    OverlayTrack,
+    anticipate_overlays,
+    carry_overlays,
+    lacks_strokes,
+    track_overlays,
+)
 from scenivid.stages.pipeline import Stage, Step
+
+_Found = tuple[Overlays | None, Plane | None]
+"""The overlays of a frame, and `Matte.overlays`."""
 
 
 @dataclass(eq=False)
 class FindOverlays(Stage):
-    """Give each frame its `Overlays`. A skipped frame reuses the last result, and so may a drawing."""
+    """Give each frame its `Overlays`, and mark them in its matte.
+
+    A skipped frame reuses the last result, and so may a drawing.
+    """
 
     reader: ContentReader
     workers: int = 1
@@ -45,48 +61,52 @@ class FindOverlays(Stage):
     def _track(self, detected: tuple[Part, list[Content]]) -> Part:
         part, contents = detected
         if isinstance(part, Frame) and _is_carried(part):
-            return replace(part, overlays=(self._carry(part, contents[0]),))
+            return _with_overlays(part, [self._carry(part, contents[0])])
         motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
-        found = tuple(self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions))
-        return with_state(replace(part, overlays=found), self)
+        found = [self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions)]
+        return with_state(_with_overlays(part, found), self)
 
-    def _carry(self, frame: Frame, content: Content) -> Overlays | None:
+    def _carry(self, frame: Frame, content: Content) -> _Found:
         before = self._state
         assert before is not None and frame.choice and frame.choice.match
         if frame.skipped and not (before.overlays or before.card):
-            return None
+            return None, None
         track = carry_overlays(before, content.luma, frame.choice.match.flow)
-        kept = before if frame.skipped else track  # the next frame's flow leads to the last drawing
-        return self._add_card(kept, track.overlays, before, content)
+        if frame.skipped:  # the next frame's flow leads to the last drawing
+            overlays, card = add_card(track.overlays, before.card, content.rgb, *frame.mattes)
+            self._state = replace(before, card=card)
+            return overlays, None
+        if track.overlays and track.overlays.is_animated:
+            return self._step(frame, 0, content, frame.tracking_motion)
+        return self._finish(frame, 0, track, before, content)
 
-    def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> Overlays | None:
+    def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> _Found:
         before = None if part.cuts[index] else self._state
-        if before is not None and np.array_equal(before.luma, content.luma):
-            return self._add_card(before, before.overlays, before, content)
         flow = None if motion is None else np.moveaxis(motion.flow, 2, 0)
-        faces = part.mattes[index].faces if part.mattes else None
-        track = track_overlays(before, content.luma, content.overlays, flow, faces)
-        return self._add_card(track, track.overlays, before, content)
+        track = track_overlays(before, content.luma, content.overlays, flow)
+        return self._finish(part, index, track, before, content)
 
-    def _add_card(
-        self, track: OverlayTrack, overlays: Overlays | None, before: OverlayTrack | None, content: Content
-    ) -> Overlays | None:
-        """Complete a frame's overlays, and keep `track` as the state."""
-        overlays, card = add_card(overlays, None if before is None else before.card, content.rgb)
+    def _finish(
+        self, part: Part, index: int, track: OverlayTrack, before: OverlayTrack | None, content: Content
+    ) -> _Found:
+        """Add a card to a frame's overlays, and keep `track` as the state."""
+        matte = part.mattes[index] if part.mattes else None
+        overlays, card = add_card(track.overlays, None if before is None else before.card, content.rgb, matte)
         self._state = replace(track, card=card)
-        return overlays
+        return overlays, track.mark(matte.size) if matte else None
 
 
 @dataclass(eq=False)
 class KeepCaptions(Stage):
-    """Copy the source's pixels through the matte of the overlays, at the output size."""
+    """Put the overlays in front of the result, at the output size."""
 
     backend: Backend[Any]
+    grade: Grade | None = None
     workers: int = 1
     name = "captions"
     provides = "captions"
     needs = ("result", "overlays")
-    uses = ("corrected", "composited", "gaps")
+    uses = ("persons", "corrected", "composited", "gaps")
 
     def __call__(self, part: Part) -> Part:
         if part.result is None or not any(part.overlays):
@@ -96,12 +116,37 @@ class KeepCaptions(Stage):
         for index, overlays in enumerate(part.overlays):
             if overlays and overlays.opacity.any():
                 source = part.source.part(index, index + 1)
-                frames[index] = copy_overlays(source, frames[index], overlays.opacity)
+                faces = overlays.faces + _find_own_faces(part, index)
+                frames[index] = copy_overlays(source, frames[index], overlays, faces, self.grade)
         if isinstance(part.result, Clip):
             return replace(part, result=concatenate_clips(frames))
         luma = np.concatenate([one.luma for one in frames])
         chroma = np.concatenate([one.chroma for one in frames])
         return replace(part, result=replace(part.result, luma=luma, chroma=chroma))
+
+
+def complete_overlays(reader: ContentReader, frame: Frame, previous: Frame, following: Frame | None) -> Frame:
+    """Give an inbetween the faces of its drawings, and what it already shows of the later one's overlays."""
+    overlays = frame.own_overlays
+    later = following.own_overlays if following else None
+    if later is not None and lacks_strokes(overlays, later):
+        overlays = anticipate_overlays(overlays, later, reader.read(frame.source).overlays)
+    if overlays is None:
+        return frame
+    faces = _find_own_faces(previous) + (_find_own_faces(following) if following else ())
+    return replace(frame, overlays=(replace(overlays, faces=faces),))
+
+
+def _find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:
+    if part.skipped:
+        return ()
+    return find_faces(part.casts[index] if part.casts else None, part.mattes[index] if part.mattes else None)
+
+
+def _with_overlays(part: Part, found: list[_Found]) -> Part:
+    overlays, marks = zip(*found, strict=True)
+    mattes = tuple(replace(matte, overlays=marks[index]) for index, matte in enumerate(part.mattes))
+    return replace(part, overlays=overlays, mattes=mattes)
 
 
 def _is_carried(frame: Frame) -> bool:

@@ -67,7 +67,7 @@ class FollowPersons(Stage):
     name = "persons"
     provides = "persons"
     needs = ("analysis",)
-    uses = ("matte",)
+    uses = ("matte", "overlays")
 
     def state(self) -> PersonsState | None:
         state: PersonsState | None = self._state
@@ -115,7 +115,8 @@ class FollowPersons(Stage):
             self._cast = Cast(before.people.advance_clock(float(pts)))
             return self._cast, None, None
         canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
-        people = self.tracker.track(before.people, canvas, float(pts), motion, matte, part.handovers[index])
+        handover, overlays = part.handovers[index], matte.overlays if matte else None
+        people = self.tracker.track(before.people, canvas, float(pts), motion, matte, handover, overlays)
         choices = {one.number: self._ask(pts, one, people.persons, before) for one in people.persons}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
         cast = follow_looks(before, Cast(people, choices, self.mixer is not None, roles), self.looks, canvas)

@@ -1,0 +1,84 @@
+"""Finds where a face is drawn, so that the matte of the overlays doesn't uncover it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.filters import fill_outlines
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.ramps import ramp
+from scenivid.perception.matte import Matte
+from scenivid.perception.person import HeadPlace
+
+if TYPE_CHECKING:
+    from scenivid.anime.faces.cast import Cast
+
+# Distances from the middle of a face, in head units.
+_FEATURES = 1.2
+"""Includes the brows and the lips."""
+_HEAD = (2.0, 1.8)
+"""Includes the ears and the chin. The protection sets in between the two."""
+_WINDOW = (4.5, 4.2)
+"""The same for the hair, the neck and the background that a camera window shows with a face."""
+
+_ENCLOSED = 0.7
+"""The share of the features that the matte must enclose to be such a window."""
+_LIKELY = 0.3
+_LEAST_AREA = 12
+"""The parser's probability of a face, and the least number of its pixels that must have it."""
+_FACE_UNITS = 2.2
+"""The longer side of those pixels."""
+
+
+def find_faces(cast: Cast | None, matte: Matte | None) -> tuple[HeadPlace, ...]:
+    """The faces of a frame, except for those that the user keeps.
+
+    A person counts while their face isn't seen, because an overlay that fades out may be what hides it.
+    """
+    persons = cast.people.persons if cast else ()
+    tracked = [one.place for one in persons if cast and cast.choices.get(one.number) is not None]
+    parsed = [] if matte is None or matte.faces is None else _find_parsed(matte.faces)
+    return (*tracked, *(one for one in parsed if not any(_contains(own.place, one) for own in persons)))
+
+
+def map_protection(faces: Sequence[HeadPlace], opacity: Grey) -> Plane:
+    """1 where the source must not be copied through this matte, at its size."""
+    protected = np.zeros(opacity.shape, np.float32)
+    enclosed = fill_outlines((opacity > 127).view(np.uint8)) if faces else protected
+    for face in faces:
+        distances = _measure_distances(face, opacity.shape)
+        features = enclosed[distances < _FEATURES]
+        is_window = features.size and features.mean() > _ENCLOSED
+        np.maximum(protected, ramp(distances, *(_WINDOW if is_window else _HEAD)), out=protected)
+    return protected
+
+
+def map_features(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Plane:
+    """1 where one of the faces may have its eyes, brows, nostrils or lips, at a height and width."""
+    return np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0).astype(np.float32)
+
+
+def _measure_distances(face: HeadPlace, size: tuple[int, ...]) -> Plane:
+    """The distance of each pixel from the middle of a face, in head units, at a height and width."""
+    x, y = (
+        np.square(((np.arange(side) + 0.5) / side - middle) / unit, dtype=np.float32)
+        for side, middle, unit in zip(size[::-1], face.centre, face.unit, strict=True)
+    )
+    return np.asarray(np.sqrt(x + y[:, None]))
+
+
+def _find_parsed(faces: Plane) -> Iterator[HeadPlace]:
+    """The places of the faces in the parser's matte, which include those that no detector finds."""
+    _, _, boxes, _ = cv.connectedComponentsWithStats((faces > _LIKELY).view(np.uint8))
+    size = np.array(faces.shape[::-1])
+    for box in boxes[1:][boxes[1:, cv2.CC_STAT_AREA] >= _LEAST_AREA]:
+        corner, sides = box[:2], box[2:4]
+        yield HeadPlace((corner + sides / 2) / size, sides.max() / _FACE_UNITS / size)
+
+
+def _contains(head: HeadPlace, part: HeadPlace) -> bool:
+    return bool(np.linalg.norm((part.centre - head.centre) / head.unit) < _FEATURES)
