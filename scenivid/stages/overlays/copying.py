@@ -15,7 +15,7 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import fill_outlines, gaussian_blur, masked_means, square_kernel
-from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
@@ -24,7 +24,7 @@ from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.formats import convert_layout
 from scenivid.stages.overlays.faces import map_features, map_protection
-from scenivid.stages.overlays.inks import FaceRegion, Mask, find_strokes
+from scenivid.stages.overlays.inks import FaceRegion, find_strokes
 from scenivid.stages.overlays.tracking import Overlays
 from scenivid.video.yuv import rgb_to_stored
 
@@ -68,22 +68,22 @@ def copy_overlays(
         grade: is applied to what isn't certainly an overlay.
     """
     canvas, filmed = Canvas.of(result), _read_like(source, result)
-    opacity = np.divide(overlays.opacity, 255, dtype=np.float32)
-    protected = map_protection(faces, overlays.opacity if overlays.on_card is None else overlays.on_card)
-    if (on_faces := (opacity > 0) & (protected > 0)).any():
-        _redraw_strokes(canvas, filmed, opacity, on_faces, faces)
     band = RowBand.around(overlays.opacity, canvas.size[0])
+    share = opacity = band.crop(overlays.opacity) / np.float32(255)
+    if (protected := map_protection(faces, overlays)) is not None:
+        _redraw_strokes(canvas, filmed, overlays.opacity, protected, faces)
+        share = opacity * (1 - band.crop(protected))
     drawn, filmed = band.crop_canvas(canvas), band.crop_canvas(filmed)
-    share = band.crop(opacity * (1 - protected))
     shown = filmed
     if grade is not None:
-        grade(shown := filmed.copy())
-    certain = band.crop(overlays.certain) / np.float32(255)
+        shown = filmed.copy()
+        grade(shown)
+    rim = np.zeros((1, 1), np.float32)
     if overlays.on_card is None:
-        rim, needed = _recolour_rim(shown, filmed, drawn, band.crop(opacity))
-        share, certain = share * needed, resize(certain, rim.shape) * (1 - rim)
+        rim, needed = _recolour_rim(shown, filmed, drawn, opacity)
+        share = share * needed
     if grade is not None:
-        shown.mix(filmed, certain)
+        shown.mix(filmed, resize(band.crop(overlays.certain) / np.float32(255), shown.size) * (1 - rim))
     drawn.mix(shown, share)
     return canvas.as_clip(result)
 
@@ -100,14 +100,18 @@ def _recolour_rim(shown: Canvas, filmed: Canvas, drawn: Canvas, opacity: Plane) 
     """Give the rim in `shown` the colour of the drawn background. Return it, and 1 near the strokes."""
     size = tuple(-(-side // _REDUCTION) for side in opacity.shape)
     uncovered = np.asarray(resize(opacity, size) == 0, np.float32)
-    before, copied, after = (
-        masked_means(_read_planes(one, size), uncovered, _BACKGROUND_SIGMA) for one in (filmed, shown, drawn)
-    )
+
+    def read_background(canvas: Canvas) -> list[Plane]:
+        return masked_means(_read_planes(canvas, size), uncovered, _BACKGROUND_SIGMA)
+
+    before, after = read_background(filmed), read_background(drawn)
+    copied = before if shown is filmed else read_background(shown)
     background = [resize(plane, filmed.size) for plane in before]
     rim = ramp(_measure_distance(_read_planes(filmed, filmed.size), background), *_BACKGROUND)
-    replaced = ramp(_measure_distance(before, after), *_REPLACED)
-    is_fill = (fill_outlines((rim < 0.5).view(np.uint8)) > 0) & (filmed.luma > _WHITE)
-    rim *= 1 - is_fill * (1 - resize(replaced, filmed.size))
+    if before[0].max() > _WHITE - _BACKGROUND[0]:
+        is_fill = (fill_outlines((rim < 0.5).view(np.uint8)) > 0) & (filmed.luma > _WHITE)
+        replaced = ramp(_measure_distance(before, after), *_REPLACED)
+        rim[is_fill] *= resize(replaced, filmed.size)[is_fill]
     strokes = 1 - resize(rim, opacity.shape)
     shifts = [new - old for old, new in zip(copied, after, strict=True)]
     shadow = _find_shadow(resize(filmed.luma, opacity.shape), strokes, before[0], after[0])
@@ -127,19 +131,20 @@ def _find_shadow(luma: Plane, strokes: Plane, filmed: Plane, drawn: Plane) -> Pl
 
 
 def _redraw_strokes(
-    canvas: Canvas, filmed: Canvas, opacity: Plane, on_faces: Mask, faces: Sequence[HeadPlace]
+    canvas: Canvas, filmed: Canvas, opacity: Grey, protected: Plane, faces: Sequence[HeadPlace]
 ) -> None:
-    """Draw the strokes that the source has under a matte, around a part of that."""
+    """Draw the strokes that the source has under the protected part of a matte."""
+    on_faces = opacity * (protected > 0)
     spans = zip(find_window(on_faces, _CONTEXT), opacity.shape, canvas.size, strict=True)
     rows, columns = (
         slice(part.start * side // own, min(part.stop, own) * side // own) for part, own, side in spans
     )
     box = columns.start, rows.start, columns.stop, rows.stop
-    planes = opacity, opacity * on_faces, map_features(faces, opacity.shape)
+    planes = opacity, on_faces, map_features(faces, opacity.shape)
     matte, share, features = (resize(plane, canvas.size)[rows, columns] for plane in planes)
     reach = round(_EDGE_REACH * max(canvas.size[0] / len(opacity), 1))
-    strokes = find_strokes(FaceRegion(255 * filmed.read(box), matte > 0, features > 0.5, reach))
-    canvas.over(box, strokes.rgb / 255, strokes.opacity * share)
+    strokes = find_strokes(FaceRegion(255 * filmed.read(box), matte > 0, features > 0, reach))
+    canvas.over(box, strokes.rgb / 255, strokes.opacity * share / np.float32(255))
 
 
 def _read_planes(canvas: Canvas, size: tuple[int, ...]) -> list[Plane]:

@@ -11,8 +11,10 @@ import numpy as np
 from scenivid.imaging.filters import fill_outlines
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
+from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
+from scenivid.stages.overlays.tracking import Overlays
 
 if TYPE_CHECKING:
     from scenivid.anime.faces.cast import Cast
@@ -25,6 +27,8 @@ _HEAD = (2.0, 1.8)
 _WINDOW = (4.5, 4.2)
 """The same for the hair, the neck and the background that a camera window shows with a face."""
 
+_REDUCTION = 4
+"""The factor by which the matte is reduced for those distances."""
 _ENCLOSED = 0.7
 """The share of the features that the matte must enclose to be such a window."""
 _LIKELY = 0.3
@@ -45,21 +49,26 @@ def find_faces(cast: Cast | None, matte: Matte | None) -> tuple[HeadPlace, ...]:
     return (*tracked, *(one for one in parsed if not any(_contains(own.place, one) for own in persons)))
 
 
-def map_protection(faces: Sequence[HeadPlace], opacity: Grey) -> Plane:
-    """1 where the source must not be copied through this matte, at its size."""
-    protected = np.zeros(opacity.shape, np.float32)
-    enclosed = fill_outlines((opacity > 127).view(np.uint8)) if faces else protected
+def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | None:
+    """1 where the source must not be copied, at the size of the overlays; None if they are nowhere near."""
+    if not faces:
+        return None
+    size = tuple(-(-side // _REDUCTION) for side in overlays.opacity.shape)
+    covered = resize(overlays.opacity, size)
+    strokes = covered if overlays.on_card is None else resize(overlays.on_card, size)
+    enclosed = fill_outlines((strokes > 0).view(np.uint8))
+    protected = np.zeros(size, np.float32)
     for face in faces:
-        distances = _measure_distances(face, opacity.shape)
+        distances = _measure_distances(face, size)
         features = enclosed[distances < _FEATURES]
         is_window = features.size and features.mean() > _ENCLOSED
         np.maximum(protected, ramp(distances, *(_WINDOW if is_window else _HEAD)), out=protected)
-    return protected
+    return resize(protected, overlays.opacity.shape) if protected[covered > 0].any() else None
 
 
-def map_features(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Plane:
+def map_features(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Grey:
     """1 where one of the faces may have its eyes, brows, nostrils or lips, at a height and width."""
-    return np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0).astype(np.float32)
+    return np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0).astype(np.uint8)
 
 
 def _measure_distances(face: HeadPlace, size: tuple[int, ...]) -> Plane:

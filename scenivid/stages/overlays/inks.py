@@ -282,7 +282,9 @@ def _paint(patches: list[_Patch], region: FaceRegion) -> Strokes:
         share = one.pixels + around * (1 - differences / contrast)
         sums[one.window] += share[..., None] * one.rgb
         opacity[one.window] += share
-    return Strokes(sums / np.maximum(opacity, 1e-6)[..., None], np.minimum(opacity, 1))
+    return Strokes(
+        np.asarray(sums / np.maximum(opacity, 1e-6)[..., None], np.float32), np.minimum(opacity, 1)
+    )
 
 
 def _may_be_skin(rgb: Plane) -> bool:
