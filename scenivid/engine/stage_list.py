@@ -26,7 +26,8 @@ from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.overlays.copying import Grade
-from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions, complete_overlays
+from scenivid.stages.overlays.late import KeepLateCaptions
+from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.pipeline import Stage, check_order
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
@@ -83,11 +84,11 @@ def list_stages(
     if composite is not None:
         stages.append(composite)
     if plan.schedule.kind == "inbetweens":
-        complete = partial(complete_overlays, _content_reader(request, plan))
-        render = partial(draw_inbetweens, Dis(plan.effort))
-        stages.append(FillGaps("interpolate", render, workers, complete=complete))
+        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
     if plan.keeps_captions:
-        stages.append(KeepCaptions(backend, _overlay_grade(request), workers))
+        keep = KeepCaptions(backend, _overlay_grade(request), workers)
+        reuses = plan.schedule.kind == "inbetweens"
+        stages.append(KeepLateCaptions(keep, _content_reader(request, plan)) if reuses else keep)
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too
         stages.append(FillGaps("hold", hold_drawing, workers, provides="holds"))
     check_order(stages)

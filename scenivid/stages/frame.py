@@ -58,8 +58,10 @@ class Frame:
     """The frame's matte, if the run has `EstimateMatte`."""
     overlays: tuple[Overlays | None, ...] = ()
     """The same for its captions and logos, if the run has `FindOverlays`; None if it shows none."""
+    reuses_overlays: bool = False
+    """Whether they were carried over from an earlier frame, without the network."""
     casts: tuple[Cast, ...] = ()
-    """The same for the people, if it has `FollowPersons`."""
+    """Like `overlays` for the people, if the run has `FollowPersons`."""
     adjacent: FlowMatch | None = None
     """Its match in the previous frame, with `Schedule.matches_ahead`."""
     content: Content | None = None

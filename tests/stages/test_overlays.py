@@ -1,5 +1,6 @@
 """The matte of the overlays is steady, and the source shows through it."""
 
+from dataclasses import replace
 from fractions import Fraction
 from unittest.mock import Mock
 
@@ -17,12 +18,11 @@ from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.frame import Frame
 from scenivid.stages.overlays.cards import add_card
 from scenivid.stages.overlays.copying import copy_overlays
-from scenivid.stages.overlays.stage import FindOverlays
+from scenivid.stages.overlays.late import KeepLateCaptions
+from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.overlays.tracking import (
     Overlays,
-    anticipate_overlays,
     carry_overlays,
-    lacks_strokes,
     track_overlays,
 )
 
@@ -105,15 +105,20 @@ def test_a_fast_logo_stays_whole_where_the_network_does_not_run(speed):
     assert overlays.opacity[now].min() == 255
 
 
-def test_an_inbetween_gets_the_letters_of_the_next_drawing_that_it_already_shows():
-    first, second, third = letters("on", 0), letters("and", 50), letters("on", 130)
-    own, later = (
-        track_overlays(None, scenery(), np.float32(one), None).overlays
-        for one in (first, first | second | third)
-    )
-    assert lacks_strokes(own, later) and lacks_strokes(None, later) and not lacks_strokes(later, later)
-    opacity = anticipate_overlays(own, later, np.float32(first | second)).opacity
-    assert opacity[first | second].min() == 255 and opacity[third].max() == 0
+def test_a_word_that_is_found_late_shows_from_the_frame_in_which_it_appeared():
+    words = [letters() & (number >= 3) for number in range(6)]
+    network = Mock(side_effect=lambda rgb: np.float32(rgb[0] > 0.9))
+    reader = ContentReader(SIZE, network)
+    find, keep = FindOverlays(reader), KeepLateCaptions(KeepCaptions(Mock()), reader)
+    results = []
+    for number, word in enumerate(words):
+        source = as_clip(np.where(word, np.uint8(250), plain((10,) * 3)))
+        frame = Frame(source, number, cut=not number, result=as_clip(plain((60,) * 3)), overlays=(None,))
+        results += keep(find(frame) if number in (0, 5) else replace(frame, reuses_overlays=True))
+    assert [one.number for one in results] == list(range(6))
+    for frame, word in zip(results, words, strict=True):
+        assert np.array_equal(frame.result.array[0, 0], np.where(word, 250, 60))
+    assert network.call_count == 5  # the search ends at the first frame without the word
 
 
 @pytest.mark.parametrize(

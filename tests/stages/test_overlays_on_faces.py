@@ -17,7 +17,8 @@ from scenivid.perception.person import HeadPlace, Person
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.frame import Frame
-from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions, complete_overlays
+from scenivid.stages.overlays.late import KeepLateCaptions
+from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 
 SIDE = 160
 PORTRAITS = cv2.resize(
@@ -166,8 +167,10 @@ def test_which_faces_are_protected(found_by):
     if found_by == "drawings":
         reader = ContentReader((SIDE, SIDE), Mock(side_effect=everything))
         frame = FindOverlays(reader)(Frame(as_clip(portrait()), 1, cut=True, result=as_clip(DRAWN)))
-        frame = complete_overlays(reader, frame, replace(frame, casts=(cast_at(CENTRE),)), None)
-        result = KeepCaptions(Mock())(frame).result.array[0].transpose(1, 2, 0)
+        late = KeepLateCaptions(KeepCaptions(Mock()), reader)
+        late(replace(frame, casts=(cast_at(CENTRE),)))
+        assert late(replace(frame, cut=False, reuses_overlays=True)) == []
+        result = late.flush()[0].result.array[0].transpose(1, 2, 0)
     else:
         casts = () if found_by == "parser" else (cast_at(CENTRE, None),)
         (result,) = render([portrait()], everything, casts=casts, mattes=(matte,))

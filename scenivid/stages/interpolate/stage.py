@@ -22,8 +22,6 @@ _KeyFrame = tuple[MotionFrame, Planes] | None
 """The source of a key frame, and its stylized version; None if it has failed."""
 GapRenderer = Callable[[list[Frame], Frame, Frame | None], list[Clip | StoredClip]]
 """Returns the results of skipped frames, given the shot's drawing before them and any after them."""
-Completion = Callable[[Frame, Frame, Frame | None], Frame]
-"""Adds to one skipped frame what only those drawings know."""
 
 
 class _GapStage(BufferingStage):
@@ -77,22 +75,12 @@ class FillGaps(_GapStage):
     needs = ("result",)
     uses = ("overlays", "corrected", "composited")
 
-    def __init__(
-        self,
-        name: str,
-        render: GapRenderer,
-        workers: int = 1,
-        provides: Product = "gaps",
-        complete: Completion | None = None,
-    ) -> None:
+    def __init__(self, name: str, render: GapRenderer, workers: int = 1, provides: Product = "gaps") -> None:
         super().__init__(name, workers)
         self.provides = provides
         self._render = render
-        self._complete = complete
 
     def _fill(self, frames: list[Frame], previous: Frame, following: Frame | None) -> list[Frame]:
-        if self._complete:
-            frames = [self._complete(frame, previous, following) for frame in frames]
         results = self._render(frames, previous, following)
         return [replace(frame, result=one, choice=None) for frame, one in zip(frames, results, strict=True)]
 

@@ -18,14 +18,7 @@ from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.overlays.cards import add_card
 from scenivid.stages.overlays.copying import Grade, copy_overlays
 from scenivid.stages.overlays.faces import find_faces
-from scenivid.stages.overlays.tracking import (
-    Overlays,
-    OverlayTrack,
-    anticipate_overlays,
-    carry_overlays,
-    lacks_strokes,
-    track_overlays,
-)
+from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
 from scenivid.stages.pipeline import Stage, Step
 
 _Found = tuple[Overlays | None, Plane | None]
@@ -61,7 +54,7 @@ class FindOverlays(Stage):
     def _track(self, detected: tuple[Part, list[Content]]) -> Part:
         part, contents = detected
         if isinstance(part, Frame) and _is_carried(part):
-            return _with_overlays(part, [self._carry(part, contents[0])])
+            return _with_overlays(replace(part, reuses_overlays=True), [self._carry(part, contents[0])])
         motions = [part.tracking_motion] if isinstance(part, Frame) else part.download_motion()
         found = [self._step(part, index, contents.pop(0), one) for index, one in enumerate(motions)]
         return with_state(_with_overlays(part, found), self)
@@ -76,8 +69,6 @@ class FindOverlays(Stage):
             overlays, card = add_card(track.overlays, before.card, content.rgb, *frame.mattes)
             self._state = replace(before, card=card)
             return overlays, None
-        if track.overlays and track.overlays.is_animated:
-            return self._step(frame, 0, content, frame.tracking_motion)
         return self._finish(frame, 0, track, before, content)
 
     def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> _Found:
@@ -116,7 +107,7 @@ class KeepCaptions(Stage):
         for index, overlays in enumerate(part.overlays):
             if overlays and overlays.opacity.any():
                 source = part.source.part(index, index + 1)
-                faces = overlays.faces + _find_own_faces(part, index)
+                faces = overlays.faces + find_own_faces(part, index)
                 frames[index] = copy_overlays(source, frames[index], overlays, faces, self.grade)
         if isinstance(part.result, Clip):
             return replace(part, result=concatenate_clips(frames))
@@ -125,21 +116,8 @@ class KeepCaptions(Stage):
         return replace(part, result=replace(part.result, luma=luma, chroma=chroma))
 
 
-def complete_overlays(reader: ContentReader, frame: Frame, previous: Frame, following: Frame | None) -> Frame:
-    """Give an inbetween the faces of its drawings, and what it already shows of the later one's overlays."""
-    overlays = frame.own_overlays
-    later = following.own_overlays if following else None
-    if later is not None and lacks_strokes(overlays, later):
-        overlays = anticipate_overlays(overlays, later, reader.read(frame.source).overlays)
-    if overlays is None:
-        return frame
-    faces = _find_own_faces(previous) + (_find_own_faces(following) if following else ())
-    return replace(frame, overlays=(replace(overlays, faces=faces),))
-
-
-def _find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:
-    if part.skipped:
-        return ()
+def find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:
+    """The faces that are drawn in a frame of a part."""
     return find_faces(part.casts[index] if part.casts else None, part.mattes[index] if part.mattes else None)
 
 

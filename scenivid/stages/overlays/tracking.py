@@ -60,6 +60,8 @@ _DOUBTFUL = 0.4
 """The level of strokes that aren't accepted, in `Matte.overlays`."""
 _LETTER_AREA = 100
 """The least number of pixels that a letter has in the matte."""
+_GROWTH = square_kernel(10)
+"""How far the ends of an animated caption move in one frame."""
 _OUTLINES = square_kernel(3)
 """How far the lines that a style draws around an overlay reach."""
 
@@ -77,11 +79,6 @@ class Overlays:
     """If `opacity` includes the background of a card, what it is without that; see `cards`."""
     faces: tuple[HeadPlace, ...] = ()
     """In an inbetween, the faces of the drawings from which it is made."""
-
-    @property
-    def is_animated(self) -> bool:
-        """Whether one of them grows or shrinks, which the flow follows only roughly."""
-        return bool(cv.subtract(self.certain, self.fixed).any())
 
     def surround_fixed(self) -> Grey | None:
         """`fixed` with the lines that a style draws around it; None if it is empty."""
@@ -170,18 +167,20 @@ def carry_overlays(before: OverlayTrack, luma: Grey, flow: Plane) -> OverlayTrac
 
 
 def lacks_strokes(own: Overlays | None, later: Overlays) -> bool:
-    """Whether a later frame certainly has overlays beyond those of an earlier one."""
-    missing = later.certain if own is None else cv.subtract(later.certain, own.opacity)
+    """Whether a later frame has overlays beyond those of an earlier one, and other than a moving sign."""
+    strokes = cv.max(later.certain, cv.erode(later.fixed, _HOLE))
+    missing = strokes if own is None else cv.subtract(strokes, own.opacity)
     return int(np.count_nonzero(missing > _FULL / 2)) >= _LETTER_AREA
 
 
-def anticipate_overlays(own: Overlays | None, later: Overlays, probability: Plane) -> Overlays:
+def anticipate_overlays(own: Overlays | None, later: Overlays, probability: Plane) -> Overlays | None:
     """Add the parts of a later frame's overlays that the network already sees in an earlier one."""
     seen = _widen(ramp(probability, *_OPAQUE), 1.0)
-    opacity, certain = (cv.min(seen, cv.dilate(one, _OUTLINES)) for one in (later.opacity, later.certain))
+    planes = [cv.min(seen, cv.dilate(one, _GROWTH)) for one in (later.opacity, later.fixed, later.certain)]
     if own is None:
-        return Overlays(opacity, np.zeros_like(opacity), certain)
-    return replace(own, opacity=cv.max(own.opacity, opacity), certain=cv.max(own.certain, certain))
+        return Overlays(*planes) if planes[0].any() else None
+    opacity, fixed, certain = map(cv.max, planes, (own.opacity, own.fixed, own.certain))
+    return replace(own, opacity=opacity, fixed=fixed, certain=certain)
 
 
 def _remember(before: OverlayTrack, luma: Grey, flow: Plane | None) -> Grey:
