@@ -13,7 +13,7 @@ import pytest
 import scenes
 from shots_clip import check_resumed_and_split_runs, make_video
 from small_runs import random_settings
-from test_key_frames import Negative
+from test_frame_selection import Negative
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
