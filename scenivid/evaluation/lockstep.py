@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, match_frames
-from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio, frame_times
+from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio
 from scenivid.errors import DataError, InputError, count_noun
 from scenivid.evaluation.warping import Flow, Frames, to_bitmap
 from scenivid.imaging.colour import LUMA_601
@@ -26,6 +26,7 @@ from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap, Clip
 from scenivid.stages.analyse.cuts import CONTEXT_FRAMES, CutDetector
 from scenivid.video.open import open_video
+from scenivid.video.pairing import frame_times
 from scenivid.video.reading.images.stills import order_notes
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
