@@ -9,7 +9,7 @@ import pytest
 import torch
 from small_photos import make_photos
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, DataError
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.recipe import Recipe, stage_recipes
 from scenivid.training.data.images import scan
@@ -63,3 +63,22 @@ def test_styles_learn_resumes_a_run_that_began_without_the_linked_images(recipe,
     (recipe.anime / "link").symlink_to(recipe.photos, target_is_directory=True)
     inputs = scan(recipe.anime)
     assert RunFolder(tmp_path, inputs, (), 0).minutes == 3
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [('{"inputs": "1', "can't be read"), ("[]", "can't be read"), ('{"version": 99}', "newer scenivid")],
+)
+def test_styles_learn_refuses_a_state_that_it_cannot_read(tmp_path, text, message):
+    (tmp_path / "mine.safetensors").touch()
+    (tmp_path / "learn.json").write_text(text)
+    with pytest.raises(DataError, match=message):
+        RunFolder(tmp_path, [], (), 0)
+
+
+@pytest.mark.parametrize("text", ["", '{"photos": "1', "[]"])
+def test_a_damaged_record_of_images_is_reported_and_kept(tmp_path, text):
+    (tmp_path / "images.json").write_text(text)
+    with pytest.raises(DataError, match=r"images\.json can't be read"):
+        record_images(None, tmp_path, 5, 9)
+    assert (tmp_path / "images.json").read_text() == text

@@ -14,7 +14,7 @@ from typing import Any
 import torch
 from PIL import Image
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import read_each
@@ -41,6 +41,7 @@ class RunFolder:
 
     Raises:
         ConfigError: the folder contains a run with other inputs or options.
+        DataError: its learn.json is damaged, or from a newer release.
     """
 
     def __init__(
@@ -125,10 +126,16 @@ class RunFolder:
         return self._checkpoint is not None and self._checkpoint["recipe"].get("program") == "style"
 
     def _read_state(self) -> dict[str, Any]:
+        file = self.path / _STATE
         try:
-            return dict(json.loads((self.path / _STATE).read_text(encoding="utf-8")))
-        except (OSError, ValueError, TypeError):
+            state: dict[str, Any] = json.loads(file.read_text(encoding="utf-8"))
+            if state.get("version", 1) > _VERSION:
+                raise DataError(f"{file} was written by a newer scenivid: update scenivid")
+        except FileNotFoundError:
             return {}
+        except (OSError, ValueError, TypeError, AttributeError) as exc:
+            raise DataError(f"{file} can't be read ({exc}): restore it, or choose another --out") from exc
+        return state
 
     def _other_run_error(self) -> ConfigError:
         return ConfigError(f"{self.path} contains a run with other images or options; choose another --out")

@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import write_file
 from scenivid.training.data.files import PHOTO_SUFFIXES, list_files
 
@@ -57,11 +57,14 @@ def fingerprint(folder: Path) -> str:
 
 
 def read_record(out: Path) -> dict[str, str]:
-    """The fingerprints of the run in `out`, by role; empty if it has none, as up to release 1.4.0."""
+    """The fingerprints of the run in `out`, by role; empty if it has none. Raises DataError if damaged."""
+    file = out / RECORD_FILE
     try:
-        return dict(json.loads((out / RECORD_FILE).read_text(encoding="utf-8")))
-    except (OSError, ValueError, TypeError):
+        return {**json.loads(file.read_text(encoding="utf-8"))}
+    except FileNotFoundError:
         return {}
+    except (OSError, ValueError, TypeError) as exc:
+        raise DataError(f"{file} can't be read ({exc}): delete it if the images are unchanged") from exc
 
 
 def write_record(out: Path, fingerprints: Mapping[str, str]) -> None:
