@@ -23,7 +23,7 @@ from scenivid.cli.parameters import NonEmptyPath
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 from scenivid.errors import ConfigError
-from scenivid.options import PLAIN_STYLE, PROPAGATIONS, SCENE_STYLE
+from scenivid.options import PROPAGATIONS
 
 EXAMPLES = (
     "scenivid stylize examples/clip.mp4",
@@ -104,11 +104,12 @@ def command(
 def _name_output(source: Path, settings: Any, is_painted: bool) -> tuple[Path, Any]:
     """Return the output, and the settings with its codec. A stopped run keeps the name that it has."""
     from scenivid.engine.alpha_format import keep_transparency
+    from scenivid.engine.resume.migration import FORMER_DEFAULTS
     from scenivid.engine.resume.work_folder import interrupted_fingerprint
 
     styles = ["painted" if is_painted else settings.style]
     if settings.look.is_default and not is_painted:
-        styles += [SCENE_STYLE, PLAIN_STYLE]  # the former defaults
+        styles += FORMER_DEFAULTS
     plain = [(default_output(source, style, settings.codec), settings) for style in styles]
     current = keep_transparency(source, *plain[0], is_painted)
     stopped = (named for named in (current, *plain) if settings.resume and interrupted_fingerprint(named[0]))
