@@ -78,17 +78,12 @@ def _read_torch_build() -> dict[str, Any]:
         return {}
 
 
-def _xpu_count() -> int:
-    xpu = getattr(torch, "xpu", None)  # builds of torch for Intel's GPUs have it
-    return int(xpu.device_count()) if xpu is not None and xpu.is_available() else 0
-
-
 _DEVICE_NAMES = "auto, cpu, cuda, cuda:N, mps, xpu or xpu:N"
 _DEVICE_COUNTS = {
     "cpu": lambda: 1,
     "cuda": lambda: torch.cuda.device_count(),
     "mps": lambda: int(torch.backends.mps.is_available()),
-    "xpu": _xpu_count,
+    "xpu": lambda: torch.xpu.device_count(),
 }
 
 
@@ -134,20 +129,16 @@ def free_memory(device: torch.device) -> int:
     if device.type == "cuda":
         cached = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
         return int(torch.cuda.mem_get_info(device)[0]) + cached  # as left by an earlier job of this process
-    if device.type == "xpu" and hasattr(torch.xpu, "mem_get_info"):
+    if device.type == "xpu":
         return int(torch.xpu.mem_get_info(device)[0])
     return available_memory()
 
 
 def available_memory() -> int:
     """Available system memory, in bytes."""
-    try:
-        lines = Path("/proc/meminfo").read_text().splitlines()
-        return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable"))
-    except (OSError, StopIteration):  # not Linux
-        import psutil
+    import psutil  # not needed to start the command line
 
-        return int(psutil.virtual_memory().available)
+    return int(psutil.virtual_memory().available)
 
 
 def _cpu_has_bf16() -> bool:

@@ -30,6 +30,7 @@ from urllib.parse import quote, urlsplit
 
 import anyio
 from starlette.datastructures import Headers, MutableHeaders
+from starlette.requests import cookie_parser
 from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -169,7 +170,7 @@ class AccessControl:
         return secret if secret and len(secret) >= MIN_SECRET_LENGTH else None
 
     def _cookie(self, headers: Headers, name: str) -> str | None:
-        return _cookie(headers, self._cookie_name(name))
+        return cookie_parser(headers.get("cookie", "")).get(self._cookie_name(name))
 
     def _cookie_name(self, cookie: str) -> str:
         return f"{cookie}-{self.suffix}" if self.suffix else cookie
@@ -253,15 +254,6 @@ def user_of(secret: str) -> str:
 def _bearer(headers: Headers) -> str | None:
     kind, _, value = headers.get("authorization", "").partition(" ")
     return value.strip() if kind.lower() == "bearer" else None
-
-
-def _cookie(headers: Headers, name: str) -> str | None:
-    """Read a cookie, ignoring malformed ones that other programs on this machine may have set."""
-    for item in headers.get("cookie", "").split(";"):
-        key, _, value = item.partition("=")
-        if key.strip() == name and value.strip():
-            return value.strip().strip('"')
-    return None
 
 
 def _cookie_header(request: Headers, name: str, value: str) -> str:
