@@ -101,13 +101,12 @@ class _Fit:
 
 
 def align_pair(
-    original: Bitmap, painted: Bitmap, name: str, frame_name: str, alignment: Alignment | None = None
+    original: Bitmap, painted: Bitmap, name: str, frame_name: str
 ) -> tuple[AlignedPair, tuple[slice, slice] | None]:
     """Align a painting with its frame; also return the frame's rows and columns, if it had to be cropped.
 
     Args:
         name, frame_name: of the painting and the frame, for error messages.
-        alignment: the painting's position on the frame, if it is already known.
 
     Raises:
         DataError: the painting has another aspect ratio, shows something else, or is too small.
@@ -117,7 +116,7 @@ def align_pair(
             f"{name} ({_size(painted)}) has another aspect ratio than {frame_name} ({_size(original)}): "
             "paint over the whole frame"
         )
-    alignment = alignment or align(original, painted)
+    alignment = align(original, painted)
     if alignment.confidence < 1:
         raise DataError(f"{name} doesn't match {frame_name}: paint over the frame and keep its outlines")
     before, after, area = crop_to_overlap(original, painted, alignment.closest)

@@ -24,11 +24,10 @@ def displace(
     flow: NDArray[Any] | tuple[Plane, Plane],
     interpolation: int = cv2.INTER_LINEAR,
     border: int = cv2.BORDER_REPLICATE,
-    out: NDArray[Any] | None = None,
 ) -> NDArray[Any]:
     """Sample out[y, x] = image[y + v, x + u]. The flow is in pixels: [h, w, 2], or the planes (u, v)."""
     maps = flow if isinstance(flow, tuple) else (flow, None)
-    return np.asarray(cv.remap(image, *maps, interpolation | cv2.WARP_RELATIVE_MAP, out, border))
+    return np.asarray(cv.remap(image, *maps, interpolation | cv2.WARP_RELATIVE_MAP, None, border))
 
 
 class FlowSampler:

@@ -192,11 +192,6 @@ def built_in_names() -> list[str]:
     return [entry.name for entry in entries(plugins=False) if entry.place == "embedded"]
 
 
-def installed() -> list[str]:
-    """Names of the styles in the user's models folder."""
-    return [entry.name for entry in entries(plugins=False) if entry.place == "installed"]
-
-
 def find(name_or_path: str) -> Path:
     """The safetensors file of a style, downloaded if it is a published one.
 

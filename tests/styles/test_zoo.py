@@ -33,6 +33,10 @@ PARAMS = LiteParams(widths=(16, 16, 16), encode_blocks=(0, 0), middle_dilations=
 CARD = ModelCard("mine", "lite", dataclasses.asdict(PARAMS))
 
 
+def installed():
+    return [entry.name for entry in zoo.entries(plugins=False) if entry.place == "installed"]
+
+
 @pytest.fixture(autouse=True)
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A models folder of the test's own, and no network."""
@@ -58,7 +62,7 @@ def test_the_official_generator_is_imported(
 ) -> None:
     card = import_checkpoint(official)
     assert card.name == "scenimefy-shinkai" and not card.commercial_use and "S-Lab" in card.licence
-    assert zoo.installed() == ["scenimefy-shinkai"]
+    assert installed() == ["scenimefy-shinkai"]
     caplog.clear()
     with caplog.at_level(logging.WARNING):
         stylizer = zoo.load_style("scenimefy-shinkai", CPU, "fp32")
@@ -74,7 +78,7 @@ def test_the_same_as_safetensors_and_from_data_parallel(official: Path, tmp_path
     assert import_checkpoint(tmp_path / "g.safetensors", "a").architecture == "translator"
     torch.save({f"module.{key}": value for key, value in state.items()}, tmp_path / "g.pth")
     assert import_checkpoint(tmp_path / "g.pth", "b").architecture == "translator"
-    assert zoo.installed() == ["a", "b"]
+    assert installed() == ["a", "b"]
 
 
 def test_a_file_with_other_keys_is_described(tmp_path: Path, home: Path) -> None:
@@ -145,7 +149,7 @@ def test_a_damaged_file_in_the_folder_hides_no_other(caplog: pytest.LogCaptureFi
     save_checkpoint(models_dir() / "good.safetensors", Lite(PARAMS), CARD)
     (models_dir() / "bad.safetensors").write_text("x")
     with caplog.at_level(logging.WARNING):
-        assert zoo.installed() == ["good"]
+        assert installed() == ["good"]
     assert "bad.safetensors" in caplog.text
 
 
@@ -217,12 +221,12 @@ def test_styles_are_installed_as_user_data_and_moved_out_of_the_cache(
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "data"))
     data = tmp_path / "data" / "scenivid" / "models"
-    assert zoo.installed() == ["old", "anime"] and zoo.find("ANIME") == data / "old.safetensors"
+    assert installed() == ["old", "anime"] and zoo.find("ANIME") == data / "old.safetensors"
     assert not cache.exists()
 
     (tmp_path / "anime.toml").write_text('base = "old"\nglow = 0.9')
     install_style(tmp_path / "anime.toml")
-    assert zoo.installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
+    assert installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
 
 
 def test_a_style_with_effects_names_their_models():

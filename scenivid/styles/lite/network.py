@@ -146,12 +146,10 @@ class Lite(Dialled):
         y = self._decode(x, self.encode(x))
         return y[..., BORDER:-BORDER, BORDER:-BORDER].clamp(0, 1)
 
-    def forward_with_features(
-        self, x: Tensor, layers: Sequence[int] = feature_layers
-    ) -> tuple[Tensor, list[Tensor]]:
+    def forward_with_features(self, x: Tensor) -> tuple[Tensor, list[Tensor]]:
         """The results of `forward` (in training mode) and of `encode`, from one pass."""
         features = self.encode(x)
-        return self._decode(x, features), [features[layer] for layer in layers]
+        return self._decode(x, features), features
 
     def encode(self, x: Tensor, layers: Sequence[int] = feature_layers) -> list[Tensor]:
         """Features of [N, 3, H, W] in [0, 1] for patch-wise losses, from any of `feature_layers`."""

@@ -140,11 +140,9 @@ class Translator(nn.Module):
         """
         return self._run(x, layers, max(layers) + 1)[1]
 
-    def forward_with_features(
-        self, x: Tensor, layers: Sequence[int] = feature_layers
-    ) -> tuple[Tensor, list[Tensor]]:
+    def forward_with_features(self, x: Tensor) -> tuple[Tensor, list[Tensor]]:
         """The results of `forward` and `encode`, from one pass."""
-        return self._run(x, layers, len(self.model))
+        return self._run(x, self.feature_layers, len(self.model))
 
     def _run(self, x: Tensor, layers: Sequence[int], stop: int) -> tuple[Tensor, list[Tensor]]:
         features = {}

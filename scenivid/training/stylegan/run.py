@@ -182,20 +182,14 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
 
 
 def plan_gan(
-    recipe: Any,
-    augment: Augment,
-    params: StyleGAN2Params,
-    step: Callable[[], None] | None = None,
-    *,
-    constraints: object = None,
+    recipe: Any, augment: Augment, params: StyleGAN2Params, step: Callable[[], None] | None = None
 ) -> None:
     """For `stylegan` and `finetune`: check the images, and log the sizes and the memory of a `step`.
 
     Args:
         step: simulates one step; the default is that of a GAN without further losses.
-        constraints: accepted for existing callers, also in place of `step`; their memory isn't counted.
     """
-    if not callable(step):
+    if step is None:
         step = partial(simulate_gan_step, params, recipe.gan, recipe.realism)
     images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
