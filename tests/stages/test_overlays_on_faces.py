@@ -32,6 +32,8 @@ DRAWN = np.full((SIDE, SIDE, 3), (0, 255, 0), np.uint8)
 """No overlay has this colour, so whatever else the result shows has come from the source."""
 EXPOSURES = (1.15, 0.85, 0.6, 0.4, 0.28)
 """They take the portraits' skin from pale to very dark."""
+LIGHTS = np.full((3, 3), 1 / 3), np.diag([0.2, 0.6, 1.8]), np.diag([1.3, 0.4, 0.3])
+"""Black and white, and blue and red stage light."""
 WHITE, BLACK, YELLOW, BLUE, RED, TAN = (
     (250, 250, 250), (4, 4, 4), (255, 215, 40), (20, 60, 200), (220, 30, 40), (205, 160, 130)
 )  # fmt: skip
@@ -97,6 +99,7 @@ def measure_likeness(result, image):
 def test_random_overlays_never_show_the_filmed_face(seed):
     rng = np.random.default_rng(seed)
     face = portrait(seed % 2, EXPOSURES[seed % len(EXPOSURES)])
+    face = np.uint8((face @ LIGHTS[seed % 7]).clip(0, 255)) if seed % 7 < len(LIGHTS) else face
     kind = rng.choice(["text", "box", "banner", "ring"])
     colour = rng.choice([WHITE, BLACK, YELLOW, BLUE, RED, TAN])
     opacities = [np.ones(FRAMES), np.full(FRAMES, rng.uniform(0.3, 0.9)), np.linspace(1, 0, FRAMES)][seed % 3]

@@ -222,8 +222,8 @@ def meter(
     small = shrink(rgb, 2)
     footage: Value = 1.0
     if overlays is not None:
-        footage = ramp(resize_to(overlays, small.shape[-2:]), *_FOOTAGE) + _LEAST_FOOTAGE
-        small = lerp(small, image_mean(small * footage) / image_mean(footage), 1 - minimum(footage, 1.0))
+        footage = maximum(ramp(resize_to(overlays, small.shape[-2:]), *_FOOTAGE), _LEAST_FOOTAGE)
+        small = lerp(small, image_mean(small * footage) / image_mean(footage), 1 - footage)
     red, green, blue = split(small)
     luma = rgb_luma(small)
     level = log(luma + _FLARE)

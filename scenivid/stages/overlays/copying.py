@@ -71,7 +71,8 @@ def copy_overlays(
     band = RowBand.around(overlays.opacity, canvas.size[0])
     share = opacity = band.crop(overlays.opacity) / np.float32(255)
     if (protected := map_protection(faces, overlays)) is not None:
-        _redraw_strokes(canvas, filmed, overlays.opacity, protected, faces)
+        ungraded = overlays.opacity if grade is None else overlays.certain
+        _redraw_strokes(canvas, filmed, ungraded, protected, faces)
         share = opacity * (1 - band.crop(protected))
     drawn, filmed = band.crop_canvas(canvas), band.crop_canvas(filmed)
     shown = filmed
@@ -134,7 +135,8 @@ def _redraw_strokes(
     canvas: Canvas, filmed: Canvas, opacity: Grey, protected: Plane, faces: Sequence[HeadPlace]
 ) -> None:
     """Draw the strokes that the source has under the protected part of a matte."""
-    on_faces = opacity * (protected > 0)
+    if not (on_faces := opacity * (protected > 0)).any():
+        return
     spans = zip(find_window(on_faces, _CONTEXT), opacity.shape, canvas.size, strict=True)
     rows, columns = (
         slice(part.start * side // own, min(part.stop, own) * side // own) for part, own, side in spans

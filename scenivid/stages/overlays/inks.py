@@ -37,9 +37,6 @@ _TOLERANCE = 14
 _VIVID_TOLERANCE = 22
 _BLACK_TOLERANCE = 7
 """The difference from an ink within a patch. Black letters must be told from lashes and dark skin."""
-_BLACK = 20
-_DARK = 100
-"""The brightest channel of a black ink, and of the eyes and the mouth of an emoji."""
 _STEP = 18
 """By which that difference rises within the reach of a sharp edge."""
 _SHARP = 0.75
@@ -52,12 +49,16 @@ _CONFIRMING = 0.2
 """The share of an ink that must lie away from the features."""
 _PURE = 0.65
 """The share of it that must be within half of the tolerance."""
-_MOST_SIMILAR = 1.8
-"""The area of similar colours on the features, divided by its own, from which it is the face's colour."""
+_SIMILAR = 1.5
+"""The difference up to which a colour is similar to an ink, in tolerances."""
+_MOST_SIMILAR = 0.5
+"""The area of similar colours elsewhere on the features, divided by its own, that makes it the face's."""
 _SOLID = 0.6
 """The share of its hull that a sticker or a box fills, and of the surroundings of letters their outline."""
 _LETTER_WIDTH = 8
 """In reaches of an edge."""
+_OTHER_HUE = 0.09
+"""A difference in a channel's share of the sum of R, G and B."""
 _LIPS = 0.13
 """The share of the features' area that red lips never reach."""
 
@@ -70,6 +71,9 @@ _RED = 0.42
 """Green divided by red. Skin lies between the two."""
 _ORANGE = 0.2
 """Blue divided by red, below which a warm colour is no skin."""
+_BLACK = 20
+_DARK = 100
+"""The brightest channel of a black ink, and of the eyes and the mouth of an emoji."""
 _WHITE = 222
 """Teeth and the whites of eyes are darker."""
 
@@ -135,16 +139,16 @@ class _Patch:
 def find_strokes(region: FaceRegion) -> Strokes:
     """Find the opaque strokes of a region."""
     stickers = list(_find_stickers(region))
-    region = replace(region, matte=region.matte & ~_map_patches(stickers, region))
-    inks = {ink: _find_patches(region, ink) for ink in _find_inks(region)}
-    patches = [one for ink, own in inks.items() for one in _confirm(region, ink, own)]
+    is_free = ~_map_patches(stickers, region)
+    rest = replace(region, matte=region.matte & is_free, features=region.features & is_free)
+    inks = {ink: _find_patches(rest, ink) for ink in _find_inks(rest)}
+    patches = [one for ink, own in inks.items() for one in _confirm(rest, ink, own)]
     letters = _map_patches([one for one in patches if not one.is_thick], region)
     enclosed = _map_hulls([*stickers, *patches], region)
     for ink in (ink for ink in inks if not _may_be_skin(ink.rgb)):
-        patches += [
-            one for one in inks[ink] if one not in patches and one.count(enclosed) > _SOLID * one.area
-        ]
-        patches += _find_outline(region, ink, letters)
+        unconfirmed = [one for one in inks[ink] if one not in patches]
+        patches += [one for one in unconfirmed if one.count(enclosed) > _SOLID * one.area]
+        patches += _find_outline(rest, ink, letters)
     patches += stickers
     patches += _fill_dark(region, _map_hulls(stickers, region) & ~_map_patches(patches, region))
     return _paint(patches, region)
@@ -163,9 +167,8 @@ def _find_stickers(region: FaceRegion) -> Iterator[_Patch]:
         if _may_be_skin(colour) or (_is_red(colour) and pixels.sum() < _LIPS * region.features.sum()):
             continue
         fine, coarse = (masked_mean(rgb, body.astype(np.float32), step * region.reach) for step in (1, 3))
-        border = pixels & ~_shrink(pixels, 1)
-        is_sharp = _find_sharp(_measure_size(rgb - fine), _TOLERANCE, region.reach)
-        if _is_even(rgb[body] - fine[body]) and np.sum(border & is_sharp) >= _SHARP * border.sum():
+        around = rgb[_grow(pixels, region.reach) & ~pixels]
+        if _is_even(rgb[body] - fine[body]) and _has_own_hue(colour, around):
             yield _Patch(window, pixels, coarse, is_thick=True)
 
 
@@ -187,7 +190,7 @@ def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
     """The opaque patches of an ink."""
     reach, has_ink = region.reach, ink.pixels & region.matte
     count, labels, boxes, _ = cv.connectedComponentsWithStats(has_ink.view(np.uint8))
-    is_sharp = _find_sharp(ink.differences, ink.tolerance, reach)
+    is_sharp = cv.dilate(ink.differences, square_kernel(reach)) > ink.tolerance + _STEP
     border = has_ink & ~_shrink(has_ink, 1)
     sharp, whole = (np.bincount(labels[mask], minlength=count) for mask in (border & is_sharp, border))
     interior = _shrink(has_ink, reach)
@@ -209,8 +212,8 @@ def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
 def _confirm(region: FaceRegion, ink: _Ink, patches: list[_Patch]) -> list[_Patch]:
     """The patches of an ink, unless they may be parts of the face."""
     found = _map_patches(patches, region)
-    similar = region.features & (ink.differences < 2 * ink.tolerance)
-    if similar.sum() > _MOST_SIMILAR * np.sum(found & region.features) and np.ptp(ink.rgb) <= _VIVID:
+    similar = region.features & (ink.differences < _SIMILAR * ink.tolerance) & ~_grow(found, region.reach)
+    if similar.sum() > _MOST_SIMILAR * np.sum(found & region.features):
         return []
     if _is_unnatural(ink.rgb) or not patches:
         return patches
@@ -282,9 +285,8 @@ def _paint(patches: list[_Patch], region: FaceRegion) -> Strokes:
         share = one.pixels + around * (1 - differences / contrast)
         sums[one.window] += share[..., None] * one.rgb
         opacity[one.window] += share
-    return Strokes(
-        np.asarray(sums / np.maximum(opacity, 1e-6)[..., None], np.float32), np.minimum(opacity, 1)
-    )
+    sums /= np.maximum(opacity, 1e-6)[..., None]
+    return Strokes(sums, np.minimum(opacity, 1))
 
 
 def _may_be_skin(rgb: Plane) -> bool:
@@ -303,9 +305,10 @@ def _is_unnatural(rgb: Plane) -> bool:
     return bool(rgb.min() >= _WHITE or (is_coloured and not _is_red(rgb) and not _may_be_skin(rgb)))
 
 
-def _find_sharp(differences: Plane, tolerance: float, reach: int) -> Mask:
-    """The pixels near which the difference from a colour is clearly beyond its tolerance."""
-    return np.asarray(cv.dilate(differences, square_kernel(reach)) > tolerance + _STEP)
+def _has_own_hue(colour: Plane, around: Plane) -> bool:
+    """Whether a colour differs from most of its surroundings. A cheek in coloured light doesn't."""
+    own, others = (one / (one.sum(-1, keepdims=True) + 1) for one in (colour, around))
+    return bool(np.sum(np.abs(others - own).max(-1) > _OTHER_HUE) > _SOLID * len(around))
 
 
 def _is_even(deviations: Plane) -> bool:
