@@ -72,7 +72,7 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
 @pytest.mark.parametrize(
     ("arguments", "total", "has_workers"),
     [
-        ("", "1 failed, 3 passed", True),
+        ("", "2 failed, 3 passed", True),
         ("--tier=slow", "1 passed", True),
         ("--tier=quick --tier=torch tests/b/test_b.py::test_tensor", "1 passed", True),
         ("--quick tests/a/test_a.py tests/b/test_b.py", "2 failed, 1 passed", False),
