@@ -35,7 +35,8 @@ _FIRST_EFFECTS = {
 _EFFECTS = _FIRST_EFFECTS | {
     name: widget(name)
     for name in options_used_in(STYLE_FILES | LIVE)
-    if name not in (*_OPTIONS, *_FIRST_EFFECTS, "consistency") and OPTIONS[name].kind != "file"
+    if name not in (*_OPTIONS, *_FIRST_EFFECTS, "consistency", "inference_size")  # the last is `paint` above
+    and OPTIONS[name].kind != "file"
 }
 """Optional inputs, so that saved workflows without them still load."""
 

@@ -19,7 +19,13 @@ from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models, identify_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
-from scenivid.engine.style_source import KeyframeSource, ModelSource, PrestylizedSource
+from scenivid.engine.style_source import (
+    KeyframeSource,
+    ModelSource,
+    PrestylizedSource,
+    find_model_source,
+    find_style_source,
+)
 from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
@@ -57,10 +63,10 @@ def build(request: Request) -> Chain:
     settings = request.settings
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
-    if isinstance(settings.style_source, KeyframeSource):
+    if isinstance(find_style_source(settings), KeyframeSource):
         from scenivid.keyframe_rendering import renderer
 
-        keyframes = renderer.KeyframeRenderer(settings.style_source.cache)
+        keyframes = renderer.KeyframeRenderer(find_style_source(settings).cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
     style, model = open_style(request, keyframes)
@@ -185,7 +191,7 @@ def _chain_without_model(
 
 def _check(request: Request) -> None:
     settings = request.settings
-    source, model = settings.style_source, settings.model_source
+    source, model = find_style_source(settings), find_model_source(settings)
     if isinstance(source, PrestylizedSource):  # the options of the style are ignored
         if request.prestylized is None and not request.own_flicker:
             raise ConfigError("prestylized applies only to whole videos: use scenivid.deflicker_video")
@@ -217,7 +223,7 @@ def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None
 def _supported_settings(request: Request) -> StylizeSettings:
     """Turn off the layers and the kept captions of `scene` if OpenVINO is missing, as on Windows on ARM."""
     settings = request.settings
-    if settings.model_source.style != SCENE_STYLE or settings.layers != "on":
+    if find_model_source(settings).style != SCENE_STYLE or settings.layers != "on":
         return settings
     from scenivid.perception.segmenter import require_openvino
 

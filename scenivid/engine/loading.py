@@ -9,6 +9,7 @@ from scenivid.engine.facts import ModelFacts
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.engine.shared_choices import read_choice, share_choice
+from scenivid.engine.style_source import find_model_source
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
@@ -57,7 +58,7 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
         style = as_stylizer(request.stylizer)
         if style.engine == "own":  # the others come from `load_style`, and are cached by their identity
             style = CheckedStylizer(style)
-    elif settings.model_source.name != "none":
+    elif find_model_source(settings).name != "none":
         needs_torch = str(request.device) != "cpu" or request.tensors or settings.engine == "torch"
         style = request.model_cache.open(settings, request.device if needs_torch else None)
     elif settings.changes_image:

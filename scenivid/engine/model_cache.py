@@ -11,6 +11,7 @@ from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.style_source import find_model_source
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
 from scenivid.styles.graded import with_grade
@@ -47,7 +48,9 @@ class ModelCache:
         style = self._load(settings, device, settings.precision)
         if settings.precision != "auto" or style.precision == "own":
             return style
-        shared = share_choice(settings.agreed, f"precision of {settings.model_source.style}", style.precision)
+        shared = share_choice(
+            settings.agreed, f"precision of {find_model_source(settings).style}", style.precision
+        )
         return style if shared == style.precision else self._load(settings, device, shared)
 
     def compile(
@@ -63,7 +66,7 @@ class ModelCache:
         compiled = self._for_size(style, size, threads, tile, device, settings.engine)
         if settings.engine != "auto" or compiled.engine == "own" or str(device) != "cpu":
             return compiled
-        choice = f"engine of {settings.model_source.style} at {size[1]}x{size[0]}"
+        choice = f"engine of {find_model_source(settings).style} at {size[1]}x{size[0]}"
         if (shared := share_choice(settings.agreed, choice, compiled.engine)) == compiled.engine:
             return compiled
         if style.engine == "openvino" and style in self._entries.values():  # a caller's own can't be reloaded
@@ -109,7 +112,8 @@ class ModelCache:
                 del self._entries[key]
 
     def _load(self, settings: StylizeSettings, device: torch.device | str | None, precision: str) -> Stylizer:
-        name, grade = settings.model_source.name, settings.model_source.grade
+        source = find_model_source(settings)
+        name, grade = source.name, source.grade
         # A plug-in may be large, and is the same at any strength. `load_style` refuses a style image for it.
         if (plugin := find_plugin(name)) and not (settings.style_image or settings.style_predictor):
             return with_grade(self._once((plugin.name,), plugin.load), grade)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from scenivid.engine.style_source import ModelSource, PrestylizedSource, StyleSource
+from scenivid.engine.style_source import ModelSource, PrestylizedSource, StyleSource, find_style_source
 
 if TYPE_CHECKING:
     from scenivid.engine.settings import StylizeSettings
@@ -38,7 +38,7 @@ class RunSetup:
     def of(cls, settings: StylizeSettings, resolved: Mapping[str, Any]) -> RunSetup:
         """Read the choices from `Session.resolved` or `Report.settings`."""
         decoder = resolved["decoder"].partition(" ")[0]  # the reason for the choice follows the name
-        return cls(_describe_task(settings.style_source), resolved["device"], decoder, resolved["flow"])
+        return cls(_describe_task(find_style_source(settings)), resolved["device"], decoder, resolved["flow"])
 
     def __str__(self) -> str:
         device = "the CPU" if self.device == "cpu" else f"the GPU ({self.device})"

@@ -31,7 +31,7 @@ from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
-from scenivid.engine.style_source import KeyframeSource
+from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
@@ -343,7 +343,7 @@ def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list
     Returns:
         The decision, and for transparent keyframes, a note that explains it to the user.
     """
-    if not isinstance(source := settings.style_source, KeyframeSource):
+    if not isinstance(source := find_style_source(settings), KeyframeSource):
         return False, []
     keyframes = read_keyframes(source.cache)
     if keyframes is None or not keyframes.transparent or settings.strength == 0:

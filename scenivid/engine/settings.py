@@ -11,7 +11,6 @@ from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.people.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
-from scenivid.engine.style_source import KeyframeSource, ModelSource, PrestylizedSource, StyleSource
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
@@ -102,25 +101,13 @@ class StylizeSettings(SettingsFields):
         return self.look.file.base
 
     @property
-    def style_source(self) -> StyleSource:
-        """Where the stylized frames come from."""
-        if self.painted_film is not None:
-            return PrestylizedSource(self.painted_film, self.painted_fps)
-        model = ModelSource(self.style, self.model, self._grades[0])
-        if (cache := self.carried) is None:
-            return model
-        return KeyframeSource(cache, None if self.style == str(cache) else model)  # see `with_keyframes`
-
-    @property
-    def model_source(self) -> ModelSource:
-        """The model that stylizes, or the one behind the keyframes, or else the style 'none'."""
-        source = self.style_source
-        source = source.background if isinstance(source, KeyframeSource) else source
-        return source if isinstance(source, ModelSource) else ModelSource()
+    def model_grade(self) -> Any:
+        """The part of the style's colour grade that its model applies, as an opaque value; None if none."""
+        return self._grades[0]
 
     @property
     def has_keyframes(self) -> bool:
-        return isinstance(self.style_source, KeyframeSource)
+        return self.painted_film is None and self.carried is not None
 
     @property
     def _grades(self) -> tuple[ColourGrade | None, ColourGrade | None]:

@@ -10,6 +10,7 @@ from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.loading import Models
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
+from scenivid.engine.style_source import find_model_source
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.perception import overlays, people_parser
@@ -224,7 +225,7 @@ def _content_reader(request: Request, plan: Plan) -> ContentReader:
 
 def _overlay_grade(request: Request) -> Grade | None:
     """The part of the colour grade that follows the model's curves, whether the model applies it or not."""
-    of_model = request.settings.model_source.grade
+    of_model = find_model_source(request.settings).grade
     adjustments = of_model and of_model.split()[1]
     grade = adjustments.combine_with(None) if adjustments else request.settings.effects.grade
     return None if grade is None else Grading(grade).apply

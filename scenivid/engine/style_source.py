@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from scenivid.engine.settings import StylizeSettings
     from scenivid.styles.colour_grade import ColourGrade
 
 
@@ -43,3 +44,19 @@ class PrestylizedSource:
 
 
 StyleSource = ModelSource | KeyframeSource | PrestylizedSource
+
+
+def find_style_source(settings: StylizeSettings) -> StyleSource:
+    if settings.painted_film is not None:
+        return PrestylizedSource(settings.painted_film, settings.painted_fps)
+    model = ModelSource(settings.style, settings.model, settings.model_grade)
+    if (cache := settings.carried) is None:
+        return model
+    return KeyframeSource(cache, None if settings.style == str(cache) else model)  # see `with_keyframes`
+
+
+def find_model_source(settings: StylizeSettings) -> ModelSource:
+    """The model that stylizes, or the one behind the keyframes, or else the style 'none'."""
+    source = find_style_source(settings)
+    model = source.background if isinstance(source, KeyframeSource) else source
+    return model if isinstance(model, ModelSource) else ModelSource()

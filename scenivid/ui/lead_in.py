@@ -27,6 +27,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import host_parser
+from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at, with_tone_map
@@ -223,7 +224,7 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
     effects: dict[str, Any] = {"glow": 0.0, "faces": "anime" if settings.effects.faces else "keep"}
     return replace(
         settings,
-        style=settings.model_source.style,
+        style=find_model_source(settings).style,
         start=settings.start if settings.start and settings.start <= time_s else None,
         consistency=float(settings.consistency > 0),
         carried=None,

@@ -32,7 +32,7 @@ def run(capsys, *words):
          "Style anime on the GPU (cuda), decoding with decord, optical flow with RAFT (large)"),
         ({"style": "cel"}, ("mps", "images", "dis"),
          "Style cel on the GPU (mps), reading image files, optical flow with DIS on the CPU"),
-        ({"style": "none", "prestylized": Path("a.mp4")}, ("cpu", "pyav (a pipe)", "dis"),
+        ({"style": "none", "painted_film": Path("a.mp4")}, ("cpu", "pyav (a pipe)", "dis"),
          "Deflickering on the CPU, decoding with PyAV, optical flow with DIS"),
     ],
 )  # fmt: skip

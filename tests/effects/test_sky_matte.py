@@ -15,7 +15,7 @@ from scenivid.stages.overlays.tracking import track_overlays
 
 def overlays_of(rgb):
     probability = overlay_network()(np.moveaxis(rgb, 2, 0))
-    return track_overlays(None, as_bytes(rgb[..., 1]), probability, None, None).overlays.opacity
+    return track_overlays(None, as_bytes(rgb[..., 1]), probability, None).overlays.opacity
 
 
 def matte_of(rgb, probability, stylized=None, overlays=None):

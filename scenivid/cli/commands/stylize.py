@@ -89,8 +89,7 @@ def command(
     """Stylize a video, an image or an image sequence.
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
-    next to INPUT, or to an image if INPUT is one. A transparent video gets a format with alpha. Audio and
-    subtitles are kept.
+    next to INPUT, or to a format that suits an image or transparency. Audio and subtitles are kept.
     """
     settings = settings_from(options)
     if output is None:

@@ -17,7 +17,7 @@ from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, match_frames
 from scenivid.engine.prestylized.screening import FrameWindow, Screen
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.style_source import PrestylizedSource
+from scenivid.engine.style_source import PrestylizedSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
@@ -208,7 +208,7 @@ def is_same_video(first: Path, second: Path) -> bool:
 def has_own_flicker(settings: StylizeSettings, source: Path) -> bool:
     """Whether a run does nothing but deflicker a video that is its own source."""
     is_plain = not settings.effects and settings.like is None
-    stylized = settings.style_source
+    stylized = find_style_source(settings)
     return is_plain and isinstance(stylized, PrestylizedSource) and is_same_video(source, stylized.path)
 
 
@@ -222,12 +222,12 @@ def open_prestylized(
         InputError, ConfigError: see `PrestylizedReader`.
         OutputError: writing the run's `output` would overwrite the stylized video.
     """
-    if not isinstance(settings.style_source, PrestylizedSource):
+    if not isinstance(stylized := find_style_source(settings), PrestylizedSource):
         yield None
         return
     if output is not None and not is_standard_output(output):
-        check_output(output, settings.style_source.path, overwrite=True)
-    with closing(PrestylizedReader(settings.style_source, source, settings, notes)) as reader:
+        check_output(output, stylized.path, overwrite=True)
+    with closing(PrestylizedReader(stylized, source, settings, notes)) as reader:
         yield reader
 
 

@@ -21,7 +21,7 @@ import numpy as np
 from scenivid.engine.default_style import with_default
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.settings import StylizeSettings, with_keyframes
-from scenivid.engine.style_source import KeyframeSource
+from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ScenividError
 from scenivid.options import OPTIONS, PLAIN_STYLE, SCENE_STYLE
 from scenivid.renamed import rename_keys
@@ -222,7 +222,7 @@ def _has_lost_its_index(previous: Fingerprint, current: Fingerprint) -> bool:
 
 def _adopt_index(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
     """Return to the index of the same keyframes that was built by another release, method or face model."""
-    if not isinstance(source := settings.style_source, KeyframeSource):
+    if not isinstance(source := find_style_source(settings), KeyframeSource):
         return settings
     index = source.cache
     for file in (index, *sorted(index.parent.glob(f"{index.name.partition('.')[0]}*.npz"))):

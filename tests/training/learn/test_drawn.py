@@ -15,6 +15,7 @@ from small_runs import Stop, read_array
 import scenivid
 from scenivid.engine.build import Request, build
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.style_source import find_model_source
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.stages.colour_memory.stage import RememberColour
@@ -155,7 +156,7 @@ def test_the_result_is_the_drawing_of_scene_in_other_colours(style, tmp_path):
 
 def test_the_card_sets_defaults_that_a_style_file_overrides(style, tmp_path):
     own = StylizeSettings(style)
-    assert (own.layers, own.line_width, own.model_source.grade) == ("on", 1.5, None)
+    assert (own.layers, own.line_width, find_model_source(own).grade) == ("on", 1.5, None)
     save_style(tmp_path / "thin.toml", StylizeSettings(style, line_width=1))
     saved = StylizeSettings(str(tmp_path / "thin.toml"))
     assert (saved.layers, saved.line_width, saved.look.grade) == ("on", 1, own.look.grade)

@@ -82,7 +82,7 @@ def test_a_student_begins_as_the_style_that_it_fine_tunes():
 def test_the_recipe_of_a_built_in_style_has_its_size_and_post_processing(name):
     network, card = load_checkpoint(built_in_dir() / f"{name}.safetensors")
     recipe, params = load_recipe(Recipe, RECIPES / f"{name}.toml"), network.params
-    assert (params.look, card.ink, card.paint) == (recipe.grade, recipe.ink, recipe.paint)
+    assert (params.look, card.ink, card.inference_size) == (recipe.grade, recipe.ink, recipe.paint)
     assert (params.shading, params.patches, params.widths) == (
         recipe.shading,
         recipe.patch_strength,
