@@ -112,7 +112,7 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
 
     monkeypatch.setattr(PeopleTracker, "track", track)
     models = SimpleNamespace(has_bodies=False, has_embedding=False, has_hands=False)
-    for module in "build", "face_paths":
+    for module in "build", "people.face_paths":
         monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_, **__: models)
     monkeypatch.setattr(
         TrackedFrame, "view", lambda frame, disc: Likeness(disc.appearance, None, True, frame.time_s)

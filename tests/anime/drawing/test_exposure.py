@@ -43,9 +43,9 @@ def test_underexposure_and_tungsten_are_partly_corrected_on_skin_too(light):
 
 
 def test_a_portrait_without_whites_is_not_underexposure():
-    gains = [
-        meter(0.45 * scene(), skin=np.full((1, 4, 4), one, np.float32)).light.gain.item() for one in (0, 0.3)
-    ]
+    unknown = np.zeros((1, 1, 1), np.float32)
+    skins = [np.full((1, 4, 4), share, np.float32) for share in (0, 0.3)]
+    gains = [meter(0.45 * scene(), skin=skin, headroom=unknown).light.gain.item() for skin in skins]
     assert gains[0] > 1.2 and gains[1] == 1
 
 
