@@ -10,7 +10,7 @@ from small_runs import FRAMES, make_clip
 
 import scenivid
 from scenivid.cli import main
-from scenivid.cli.command import option_names
+from scenivid.cli.command import option_name
 from scenivid.cli.commands.stylize import command
 
 VALUES = {
@@ -44,7 +44,7 @@ VALUES = {
 """A value for each key whose type suggests none."""
 ALWAYS_APPLY = ("painted", "ray")
 """Keys that name something without which no run can succeed."""
-OPTIONS = {option_names(one)[0]: one for one in command.params if isinstance(one, click.Option)}
+OPTIONS = {option_name(one): one for one in command.params if isinstance(one, click.Option)}
 FILES = ["in.mkv out.mp4", "in.mkv out.gif", "in.mkv out/", "photo.png out.jpg"]
 
 

@@ -12,6 +12,8 @@ from scenivid.engine import stylize
 from scenivid.video.open import open_video
 from scenivid.weights.wheel import FACES
 
+pytestmark = pytest.mark.torch
+
 SHOT_FRAMES = 6
 FACE = np.s_[:, 120:220, 120:200]
 
@@ -31,7 +33,6 @@ def test_a_face_is_drawn_at_once_after_blank_frames_that_are_no_cut(monkeypatch,
         assert abs(after - before).mean() < 0.005  # a filmed face differs ten times as much
 
 
-@pytest.mark.torch
 @pytest.mark.slow
 @pytest.mark.skipif(not FACES.is_cached, reason=NO_MODELS)
 def test_a_portrait_looks_the_same_after_each_cutaway_to_another_person(tmp_path, monkeypatch):
