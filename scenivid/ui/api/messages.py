@@ -1,7 +1,7 @@
 """The request bodies and file responses that the routes share.
 
 FastAPI's own parsing has no size limit, and needs a content type that `curl -d` doesn't send. So a route
-takes its body from `Depends(Model.read)`, and documents it with `Model.openapi()`.
+takes its body from `Body.read`, and documents it with `Body.openapi`.
 """
 
 from __future__ import annotations
