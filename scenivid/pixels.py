@@ -26,6 +26,10 @@ Bitmap = NDArray[np.uint8]
 Depth = type[np.uint8] | type[np.uint16]
 """The dtype of integer pixels, which determines their bit depth."""
 
+# Mean and deviation of R, G and B over ImageNet: many pretrained networks take input normalised by them.
+IMAGENET_MEAN = (0.485, 0.456, 0.406)
+IMAGENET_STD = (0.229, 0.224, 0.225)
+
 
 @dataclass(frozen=True, eq=False, repr=False, init=False)
 class Clip:

@@ -11,9 +11,9 @@ from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import optional_import
+from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.similarity.boxes import pool_boxes
 from scenivid.similarity.perceptual import unit_distance
-from scenivid.similarity.vgg import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.weights.catalogue import DINO
 from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state

@@ -8,16 +8,13 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError
+from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.weights.catalogue import VGG19
 from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 TAPS = {"conv1_2": 2, "conv2_2": 7, "conv3_4": 16, "conv4_4": 25}
 """Position in torchvision's `features`; the maps are taken before the ReLU."""
-
-# Mean and deviation of R, G and B over ImageNet: torchvision's networks take input normalised by them.
-IMAGENET_MEAN = (0.485, 0.456, 0.406)
-IMAGENET_STD = (0.229, 0.224, 0.225)
 
 
 class Vgg19(nn.Module):

@@ -13,8 +13,8 @@ import numpy as np
 import torch
 
 from scenivid.machine.devices import has_native_bf16
+from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.similarity.dino import PATCH
-from scenivid.similarity.vgg import IMAGENET_MEAN, IMAGENET_STD
 
 _DETR = "facebook/detr-resnet-50"
 _SAM = "facebook/sam2.1-hiera-tiny"

@@ -10,8 +10,8 @@ import numpy as np
 import torch
 from torch.nn import functional
 
+from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.similarity.dino import PATCH, load_dino
-from scenivid.similarity.vgg import IMAGENET_MEAN, IMAGENET_STD
 
 _PATCHES = 256
 _BLOCKS = [7, 11]

@@ -17,9 +17,9 @@ from torch import Tensor, nn
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.imaging.tensors import resize_area
 from scenivid.machine.lazy import optional_import
+from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.similarity.dino import DinoEncoder, load_dino
 from scenivid.similarity.efficientnet import EfficientNetLite0, load_efficientnet
-from scenivid.similarity.vgg import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.training.run.random_state import generator
 from scenivid.weights.catalogue import DEEPLAB, MASK2FORMER
 from scenivid.weights.download import fetch_published, load_published

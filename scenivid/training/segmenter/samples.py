@@ -138,14 +138,14 @@ class SegmentationSamples:
             if rng.random() < camouflage.share:
                 rgb = self._camouflage(rng, rgb, label, camouflage)
         if self._augmentation.poor_footage and rng.random() < self._augmentation.poor_footage:
-            rgb = _as_poor_footage(rng, rgb)
+            rgb = as_poor_footage(rng, rgb)
         if rng.random() < 0.04:  # black bars
             bar = rng.integers(2, size[0] // 7)
             rgb[:bar] = rgb[-bar:] = label[:bar] = label[-bar:] = 0
         # Taking the same corner of every 2×2 block would shift the labels by half a pixel.
         halved = label[::2, ::2].copy()
         halved[::2, ::2], halved[1::2, 1::2] = label[1::4, 1::4], label[3::4, 3::4]
-        return _degrade(rng, rgb), halved
+        return degrade(rng, rgb), halved
 
     def _crop(
         self,
@@ -190,11 +190,11 @@ class SegmentationSamples:
         for _ in range(count):
             front, front_label = self._crop(rng, source, size, cv2.BORDER_CONSTANT, 0.15 * count)
             inside = (front_label > 0) & (front_label != UNKNOWN)
-            rgb, label = _blend(rgb, front, inside), np.where(inside, front_label, label)
+            rgb, label = blend(rgb, front, inside), np.where(inside, front_label, label)
         if rng.random() < 0.3:  # An occluder, so that a pasted edge doesn't predict the label.
             front, front_label = self._crop(rng, backdrops, size)
             inside = cv.resize(rng.standard_normal((4, 4)), size[::-1], interpolation=cv2.INTER_CUBIC) > 0.9
-            rgb, label = _blend(rgb, front, inside), np.where(inside, front_label, label)
+            rgb, label = blend(rgb, front, inside), np.where(inside, front_label, label)
         return rgb, label
 
     def _recolour_classes(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
@@ -202,11 +202,11 @@ class SegmentationSamples:
             inside = self._select(label, self._augmentation.darken)
             gain = rng.uniform(0.35, 0.85) if rng.random() < 0.75 else rng.uniform(1.1, 1.5)
             gains = gain ** np.array([1, 1.17, 1.22])
-            rgb = _blend(rgb, cv.transform(rgb, np.diag(gains)), inside)
+            rgb = blend(rgb, cv.transform(rgb, np.diag(gains)), inside)
         if self._augmentation.recolour and rng.random() < 0.25:
             inside = self._select(label, self._augmentation.recolour)
             mixing = np.eye(3)[rng.permutation(3)] * np.exp(rng.normal(0, 0.25, (3, 1)))
-            rgb = _blend(rgb, cv.transform(rgb, np.column_stack([mixing, rng.uniform(0, 35, 3)])), inside)
+            rgb = blend(rgb, cv.transform(rgb, np.column_stack([mixing, rng.uniform(0, 35, 3)])), inside)
         return rgb
 
     def _camouflage(self, rng: Generator, rgb: Pixels, label: Pixels, camouflage: Camouflage) -> Pixels:
@@ -236,7 +236,64 @@ def dye(rgb: Pixels, inside: Pixels, colour: Pixels, contrast: float) -> Pixels:
     mixing = gain * (np.ones((3, 3)) + np.eye(3)) / 4
     matrix = np.column_stack([mixing, np.log(colour + _DYE_FLARE) - mixing @ mean])
     dyed = np.exp(cv.transform(levels, matrix)) - _DYE_FLARE
-    return _blend(rgb, dyed.clip(0, 255).astype(np.uint8), inside)
+    return blend(rgb, dyed.clip(0, 255).astype(np.uint8), inside)
+
+
+def blend(back: Pixels, front: Pixels, inside: Pixels) -> Pixels:
+    """Show `front` inside a boolean mask, with a soft edge."""
+    alpha = cv.GaussianBlur(inside.astype(np.float32), (3, 3), 0.7)
+    return np.asarray(cv.blendLinear(front, back, alpha, 1 - alpha))
+
+
+def as_poor_footage(rng: Generator, rgb: Pixels) -> Pixels:
+    """Apply one fault that is much stronger than those of `degrade`."""
+    size = rgb.shape[1::-1]
+    fault = rng.choice(("coloured light", "dim light", "black and white", "low resolution"))
+    if fault == "black and white":
+        return np.asarray(cv.transform(rgb, np.tile(rng.dirichlet((3, 5, 1)), (3, 1))))
+    if fault == "low resolution":
+        scale = rng.uniform(0.3, 0.6)
+        return np.asarray(
+            cv.resize(cv.resize(rgb, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), size)
+        )
+    # The light differs between the four corners.
+    if fault == "coloured light":
+        gains = np.exp(rng.normal(0, 0.3, 3) + rng.normal(0, 0.2, (2, 2, 3)))
+        gains /= gains.max(2, keepdims=True)
+    else:
+        tungsten = np.array([1, 0.8, 0.55]) ** rng.uniform(-0.3, 1)
+        gains = rng.uniform(0.2, 0.7, (2, 2, 1)) * tungsten
+    return np.asarray(rgb * cv.resize(gains.astype(np.float32), size), np.uint8)
+
+
+def degrade(rng: Generator, rgb: Pixels) -> Pixels:
+    """Change exposure, white balance, contrast and saturation, and add a camera's blur, noise and JPEG."""
+    if rng.random() < 0.15:  # patches of sun and hard shadow
+        noise = cv.resize(
+            rng.standard_normal((5, 5), np.float32), rgb.shape[1::-1], interpolation=cv2.INTER_CUBIC
+        )
+        lit = (noise * rng.uniform(3, 20)).clip(0, 1)[..., None]
+        gain = rng.uniform(0.5, 0.9) + lit * np.array([0.7, 0.62, 0.5], np.float32)
+        rgb = (rgb * gain).clip(0, 255).astype(np.uint8)
+    saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.35)
+    mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
+    exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))
+    rgb = cv.transform(rgb, mixing * exposure * np.exp(rng.normal(0, 0.05, (3, 1))))
+    ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(-0.08, 0.2))
+    curve = ramp + rng.uniform(-0.4, 0.5) * (ease(ramp) - ramp)
+    rgb = cv.LUT(rgb, np.rint(curve * min(rng.uniform(215, 320), 255)).astype(np.uint8))
+    if rng.random() < 0.08:  # motion blur
+        rgb = cv.blur(rgb, tuple(rng.permutation([1, int(rng.choice((3, 5, 7)))]).tolist()))
+    if rng.random() < 0.4:  # blurs, or sharpens
+        amount = rng.uniform(-1, 1)
+        rgb = cv.addWeighted(rgb, 1 - amount, cv.GaussianBlur(rgb, (3, 3), 0), amount, 0)
+    if rng.random() < 0.25:
+        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.7, 2.5) ** 2
+        rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
+    if rng.random() < 0.2:
+        quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(45, 95))]
+        rgb = cv.imdecode(cv.imencode(".jpg", rgb, quality)[1], cv2.IMREAD_COLOR)
+    return np.asarray(rgb)
 
 
 def _labelled_images(folder: Path) -> list[ImageEntry]:
@@ -268,59 +325,3 @@ def _read(entry: ImageEntry, labels: int) -> tuple[Pixels, Pixels]:
             f"{labels - 1}, or {UNKNOWN} for unknown"
         )
     return rgb, label
-
-
-def _blend(back: Pixels, front: Pixels, inside: Pixels) -> Pixels:
-    alpha = cv.GaussianBlur(inside.astype(np.float32), (3, 3), 0.7)
-    return np.asarray(cv.blendLinear(front, back, alpha, 1 - alpha))
-
-
-def _as_poor_footage(rng: Generator, rgb: Pixels) -> Pixels:
-    """Apply one fault that is much stronger than those of `_degrade`."""
-    size = rgb.shape[1::-1]
-    fault = rng.choice(("coloured light", "dim light", "black and white", "low resolution"))
-    if fault == "black and white":
-        return np.asarray(cv.transform(rgb, np.tile(rng.dirichlet((3, 5, 1)), (3, 1))))
-    if fault == "low resolution":
-        scale = rng.uniform(0.3, 0.6)
-        return np.asarray(
-            cv.resize(cv.resize(rgb, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), size)
-        )
-    # The light differs between the four corners.
-    if fault == "coloured light":
-        gains = np.exp(rng.normal(0, 0.3, 3) + rng.normal(0, 0.2, (2, 2, 3)))
-        gains /= gains.max(2, keepdims=True)
-    else:
-        tungsten = np.array([1, 0.8, 0.55]) ** rng.uniform(-0.3, 1)
-        gains = rng.uniform(0.2, 0.7, (2, 2, 1)) * tungsten
-    return np.asarray(rgb * cv.resize(gains.astype(np.float32), size), np.uint8)
-
-
-def _degrade(rng: Generator, rgb: Pixels) -> Pixels:
-    """Change exposure, white balance, contrast and saturation, and add a camera's blur, noise and JPEG."""
-    if rng.random() < 0.15:  # patches of sun and hard shadow
-        noise = cv.resize(
-            rng.standard_normal((5, 5), np.float32), rgb.shape[1::-1], interpolation=cv2.INTER_CUBIC
-        )
-        lit = (noise * rng.uniform(3, 20)).clip(0, 1)[..., None]
-        gain = rng.uniform(0.5, 0.9) + lit * np.array([0.7, 0.62, 0.5], np.float32)
-        rgb = (rgb * gain).clip(0, 255).astype(np.uint8)
-    saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.35)
-    mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
-    exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))
-    rgb = cv.transform(rgb, mixing * exposure * np.exp(rng.normal(0, 0.05, (3, 1))))
-    ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(-0.08, 0.2))
-    curve = ramp + rng.uniform(-0.4, 0.5) * (ease(ramp) - ramp)
-    rgb = cv.LUT(rgb, np.rint(curve * min(rng.uniform(215, 320), 255)).astype(np.uint8))
-    if rng.random() < 0.08:  # motion blur
-        rgb = cv.blur(rgb, tuple(rng.permutation([1, int(rng.choice((3, 5, 7)))]).tolist()))
-    if rng.random() < 0.4:  # blurs, or sharpens
-        amount = rng.uniform(-1, 1)
-        rgb = cv.addWeighted(rgb, 1 - amount, cv.GaussianBlur(rgb, (3, 3), 0), amount, 0)
-    if rng.random() < 0.25:
-        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.7, 2.5) ** 2
-        rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
-    if rng.random() < 0.2:
-        quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(45, 95))]
-        rgb = cv.imdecode(cv.imencode(".jpg", rgb, quality)[1], cv2.IMREAD_COLOR)
-    return np.asarray(rgb)
