@@ -1,4 +1,4 @@
-"""Make examples/clip.mp4 and its packaged copies: a camera pans across a photograph, with audio.
+"""Make examples/clip.mp4 and its packaged copy: a camera pans across a photograph, with audio.
 
     python -m media.make_clip "PATH/TO/images/land/city14-sfiera@2x.jpg"
 
@@ -103,5 +103,4 @@ def main(photo: Path, output: Path) -> None:
 
 if __name__ == "__main__":
     main(Path(sys.argv[1]), ROOT / "examples" / "clip.mp4")
-    for folder in ("scenivid", "scenivid/ui/static"):
-        shutil.copy(ROOT / "examples" / "clip.mp4", ROOT / folder)
+    shutil.copy(ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "static")

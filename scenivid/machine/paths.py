@@ -19,6 +19,9 @@ import platformdirs
 
 from scenivid.errors import ConfigError
 
+SAMPLE_CLIP = Path(__file__).parents[1] / "ui" / "static" / "clip.mp4"
+"""The package's copy of examples/clip.mp4, which the web UI serves too."""
+
 _T = TypeVar("_T")
 _NAME = "scenivid"
 _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)

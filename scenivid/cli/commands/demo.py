@@ -7,11 +7,11 @@ from pathlib import Path
 
 import click
 
-import scenivid
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.machine.atomic import output_errors
+from scenivid.machine.paths import SAMPLE_CLIP
 
 
 @click.command("demo", cls=Command, examples=("scenivid demo",))
@@ -28,5 +28,5 @@ def command(output: Path) -> None:
     else:
         with output_errors(output):
             output.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(Path(scenivid.__file__).with_name("clip.mp4"), output)
+            shutil.copyfile(SAMPLE_CLIP, output)
     terminal.out(f"{output}; now try: scenivid stylize {output} out.mp4")

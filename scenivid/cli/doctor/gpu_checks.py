@@ -18,13 +18,13 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import stylize, stylize_cached
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.settings import StylizeSettings
+from scenivid.machine.paths import SAMPLE_CLIP
 from scenivid.notes import Note
 from scenivid.options import PLAIN_STYLE, SCENE_STYLE
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
-SAMPLE_CLIP = Path(__file__).parents[2] / "clip.mp4"
 _TRAINING_STAGES = ("stylegan", "finetune", "pairs", "translator", "lite")
 """The stages of the `smoke` chain. Each reads the output of the one before it."""
 _TRAINING_STEPS = 2
