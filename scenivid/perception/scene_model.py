@@ -1,0 +1,92 @@
+"""Tells what each region of an image is, from DINOv2's features. weights/scene_model.md is the model card."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping
+from enum import IntEnum
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from scenivid.perception import people_parser
+from scenivid.perception.scene_graph import CompiledScene
+from scenivid.perception.scene_layers import PATCH, classify
+from scenivid.perception.segmenter import Image, read_weights
+
+if TYPE_CHECKING:
+    import torch
+
+WEIGHTS = Path(__file__).parents[1] / "weights" / "scene_model.safetensors"
+_PATCHES = 32 * 18
+"""Number of patches in which the model sees a whole frame. Its time is about proportional to this."""
+
+
+class SceneClass(IntEnum):
+    """The classes, in the order of the output's channels."""
+
+    BACKGROUND = 0
+    """Furniture and vehicles included."""
+    SKIN = 1
+    """With the whole face, its beard and its glasses."""
+    HAIR = 2
+    CLOTHES = 3
+    """Hats and shoes included."""
+    ANIMAL = 4
+    THING = 5
+    """What can be held, such as food, paper, tableware and toys. Far from people, it may be background."""
+
+
+PARSER_CLASSES = {
+    SceneClass.BACKGROUND: [people_parser.BACKGROUND],
+    SceneClass.SKIN: [
+        people_parser.SKIN,
+        people_parser.FACE,
+        people_parser.FACIAL_HAIR,
+        people_parser.GLASSES,
+    ],
+    SceneClass.HAIR: [people_parser.HAIR],
+    SceneClass.CLOTHES: [people_parser.CLOTHES, people_parser.HAT],
+    SceneClass.ANIMAL: [people_parser.ANIMAL],
+    SceneClass.THING: [people_parser.OBJECT],
+}
+"""The people parser's classes that make up each class."""
+
+SceneModel = Callable[[Image], Image]
+"""From sRGB in 0..1, [h, w, 3] with multiples of `PATCH`, to each class's probability, [6, h/7, w/7]."""
+
+
+def network_size(height: int, width: int) -> tuple[int, int]:
+    """The height and width to which a whole frame is resized for the model."""
+    scale = math.sqrt(_PATCHES / (height * width))
+    return PATCH * max(round(scale * height), 1), PATCH * max(round(scale * width), 1)
+
+
+def scene_model(
+    encoder: Mapping[str, Image], allow_bf16: bool = False, decoder: Path = WEIGHTS
+) -> SceneModel:
+    """Compile the model for the CPU; see `CompiledScene`.
+
+    Args:
+        encoder: the result of `scene_encoder.load_encoder`. The model doesn't keep it.
+
+    Raises:
+        DependencyError: OpenVINO isn't installed or doesn't load.
+        CheckpointError: the decoder's weights are missing or damaged.
+    """
+    return CompiledScene(classify, {**encoder, **read_weights(decoder)}, allow_bf16)
+
+
+def cuda_scene_model(
+    encoder: Mapping[str, Image], device: torch.device | str, decoder: Path = WEIGHTS
+) -> SceneModel:
+    """The same model on a GPU."""
+    from scenivid.perception.scene_tensors import CudaScene
+
+    return CudaScene(encoder, decoder, device)
+
+
+def from_parser(parts: Image) -> Image:
+    """Sum the people parser's probabilities, [K, h, w], to those of these classes, [6, h, w]."""
+    return np.stack([parts[PARSER_CLASSES[one]].sum(0) for one in SceneClass])
