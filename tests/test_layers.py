@@ -16,7 +16,6 @@ LEVEL = {
     "progress": 1,
     "reports": 1,
     "imaging": 1,
-    "jit": 1,
     "machine": 1,
     "pixels": 1,
     "video": 2,
@@ -54,7 +53,7 @@ ONLY_IN = {
     "fastapi": ("ui/api/", "ui/server.py"),
     "jinja2": ("reports.py",),
     "uvicorn": ("machine/serving.py",),
-    "numba": ("jit/kernels.py", "jit/compiler.py", "jit/dispatcher.py"),
+    "numba": ("imaging/jit/kernels.py", "imaging/jit/compiler.py", "imaging/jit/dispatcher.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("motion/raft.py", "similarity/", "training/"),

@@ -60,7 +60,7 @@ def render_video(
     """
     from scenivid.cli.first_line import announce_runs
     from scenivid.dispatch import stylize_video
-    from scenivid.jit.precompile import Precompiler
+    from scenivid.imaging.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
 
     if as_json and str(output) == "-":

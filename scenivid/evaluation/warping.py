@@ -14,8 +14,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import clamp, helper, kernel, lerp
 from scenivid.imaging.planes import Grey, Plane
-from scenivid.jit.kernels import clamp, helper, kernel, lerp
 from scenivid.pixels import Bitmap
 
 Frames = NDArray[np.float32]

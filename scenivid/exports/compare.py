@@ -14,9 +14,9 @@ import numpy as np
 from scenivid.errors import ConfigError
 from scenivid.exports.frame_pairs import open_pair, synchronize
 from scenivid.exports.labels import TEXTS, add_label
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
-from scenivid.jit.kernels import ease
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.formats import STILL_SUFFIXES

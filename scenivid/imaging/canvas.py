@@ -11,11 +11,11 @@ from numpy.typing import ArrayLike
 
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.jit.kernels import kernel, lerp
 from scenivid.imaging.placement import mix, to_host, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve, resize
 from scenivid.imaging.tensors import array_module, is_tensor
-from scenivid.jit.kernels import kernel, lerp
 from scenivid.pixels import Clip, StoredClip
 
 Box = tuple[int, int, int, int]

@@ -16,10 +16,10 @@ import numpy as np
 import numpy.typing as npt
 
 from scenivid.imaging.fields import Field, resize_to, split
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import cv, half_size
 from scenivid.imaging.pointwise import clip, pointwise, stack
 from scenivid.imaging.resampling import halve
-from scenivid.jit.kernels import kernel
 
 Plane = npt.NDArray[Any]
 """One channel of an image, [H, W], or a stack of them."""

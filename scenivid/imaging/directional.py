@@ -8,10 +8,10 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.fields import Field, join, keeps_type
+from scenivid.imaging.jit.kernels import helper, kernel, lerp, lerp4
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.rows import sample_position
 from scenivid.imaging.tensors import sample_border
-from scenivid.jit.kernels import helper, kernel, lerp, lerp4
 from scenivid.machine.lazy import torch
 
 _RUN = 4

@@ -13,9 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.planes import Plane
-from scenivid.imaging.resampling import resize_bilinear
-from scenivid.jit.vectors import (
+from scenivid.imaging.jit.vectors import (
     LANES,
     MIN_ENLARGEMENT,
     Pixels,
@@ -25,6 +23,8 @@ from scenivid.jit.vectors import (
     plan_columns,
     vector_kernel,
 )
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.resampling import resize_bilinear
 
 _MAX_OFFSET = 2.0**20
 """In pixels. Larger offsets and NaN are limited to it, so that they convert to integers."""

@@ -11,13 +11,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.fields import Field, split
+from scenivid.imaging.jit.kernels import helper
 from scenivid.imaging.placement import to_host
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.tensors import is_tensor
-from scenivid.jit.kernels import helper
 
 _WIDEST_KERNEL = 2.5
 """The sigma from which box filters are faster."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import kernel
 
 _SWEEPS = 4
 """Alternately down and up. Four follow a bent arm."""

@@ -177,7 +177,7 @@ def sample_at(image: Array, points: Array) -> Array:
 
 
 def lerp(start: ArrayLike, end: ArrayLike, share: Array | float) -> Array:
-    """As `jit.kernels.lerp`, but it also takes tuples of coordinates or colours, and returns an array."""
+    """As `imaging.jit.kernels.lerp`, but it also takes tuples of coordinates or colours; returns an array."""
     return np.asarray(np.add(start, share * np.subtract(end, start)))
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import kernel
 
 _RADIUS = 2
 """Samples to each side of a pixel."""

@@ -15,11 +15,11 @@ from typing import Any, TypeVar, cast
 import numpy as np
 
 from scenivid.imaging.fields import Field, Value, dilate, erode, join, resize_to, separable_filter
+from scenivid.imaging.jit.expressions import Recording, Term
+from scenivid.imaging.jit.vector_loop import VectorLoop, can_overwrite
+from scenivid.imaging.jit.vectors import LANES, MIN_ENLARGEMENT, allocate
 from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
-from scenivid.jit.expressions import Recording, Term
-from scenivid.jit.vector_loop import VectorLoop, can_overwrite
-from scenivid.jit.vectors import LANES, MIN_ENLARGEMENT, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
 Range = tuple[float, float]

@@ -6,9 +6,9 @@ from typing import Any, TypeVar, cast
 
 import numpy as np
 
+from scenivid.imaging.jit.kernels import clamp, ease, pixelwise
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import clip
-from scenivid.jit.kernels import clamp, ease, pixelwise
 
 _Values = TypeVar("_Values", bound=Any)
 _NUMBERS = int, float, np.number

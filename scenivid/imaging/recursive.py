@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.fields import keeps_type
+from scenivid.imaging.jit.kernels import helper, kernel, lerp
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import helper, kernel, lerp
 from scenivid.machine.lazy import torch
 
 _TAIL = 8

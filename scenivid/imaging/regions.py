@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane, cv
-from scenivid.jit.kernels import kernel
 
 _GRADIENT = 0.008
 """Difference between neighbouring pixels, summed over RGB, that still counts as flat."""

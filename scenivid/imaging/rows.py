@@ -6,8 +6,8 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.jit.kernels import clamp, helper, lerp, subroutine
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import clamp, helper, lerp, subroutine
 
 Resizer = tuple[Any, ...]
 """The planes, the sampling positions and the buffers of `resized_row`."""

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import kernel
 
 Homography = NDArray[np.float64]
 """A [3, 3] matrix in normalized coordinates: (0, 0) is the upper left corner, (1, 1) the lower right."""

@@ -9,10 +9,10 @@ import numpy as np
 
 from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import follow
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
-from scenivid.jit.kernels import lerp
 from scenivid.motion.frame_motion import PlaneMotion
 
 _MISMATCH = (0.03, 0.11)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.tensors import sample_border
-from scenivid.jit.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 

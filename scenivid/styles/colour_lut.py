@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import helper, kernel, lerp4
 from scenivid.imaging.rows import sample_position
-from scenivid.jit.kernels import helper, kernel, lerp4
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:

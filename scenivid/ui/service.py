@@ -19,7 +19,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.export import Export
 from scenivid.imaging.ink import DEFAULT_INK
-from scenivid.jit.precompile import Precompiler
+from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.machine import locks
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import entries

@@ -17,7 +17,7 @@ from collections.abc import Callable
 import numpy as np
 
 from scenivid.imaging.colour import LUMA_709, Plane
-from scenivid.jit.kernels import clamp, helper, kernel, subroutine
+from scenivid.imaging.jit.kernels import clamp, helper, kernel, subroutine
 from scenivid.video.yuv import read_row, to_code, weigh, write_rows
 
 LUMA_2020 = (0.2627, 0.6780, 0.0593)

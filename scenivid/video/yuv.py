@@ -21,7 +21,7 @@ from scenivid.imaging.colour import (
     Plane,
     levels,
 )
-from scenivid.jit.kernels import clamp, helper, kernel, subroutine
+from scenivid.imaging.jit.kernels import clamp, helper, kernel, subroutine
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
 
 SDR_LAYOUT = Layout("bt709", False)

@@ -9,7 +9,7 @@ from scripts import ROOT, load_script
 
 from scenivid.cli import browser
 from scenivid.cli.bench import monitor
-from scenivid.jit import precompile
+from scenivid.imaging.jit import precompile
 
 libraries = load_script("portable/libraries.py")
 WORKFLOWS = {path.stem: path.read_text("utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")}

@@ -16,9 +16,9 @@ from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.distance import detail_of, distance_of
 from scenivid.imaging.filters import gaussian_blur, gradient_magnitude
 from scenivid.imaging.geometry import Array, follow_share, lerp, profile
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
-from scenivid.jit.kernels import ease
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.perception.faces.traits import FaceTraits

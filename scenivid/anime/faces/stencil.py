@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.geometry import Array, compose
+from scenivid.imaging.jit.kernels import clamp, helper, kernel, lerp
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import clamp, helper, kernel, lerp
 
 
 @dataclass(frozen=True, eq=False)

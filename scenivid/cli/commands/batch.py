@@ -80,7 +80,7 @@ def command(
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_in_order
     from scenivid.batch.shards import Claims, Shard, run_shard
     from scenivid.cli.first_line import announce_runs
-    from scenivid.jit.precompile import Precompiler
+    from scenivid.imaging.jit.precompile import Precompiler
 
     settings = settings_from(options)
     skipped: list[SkippedPath] = []

@@ -185,7 +185,7 @@ def _cuda(thorough: bool) -> tuple[bool, str]:
 
 
 def _kernels() -> tuple[bool, str]:
-    from scenivid.jit.kernels import compiler_problem
+    from scenivid.imaging.jit.kernels import compiler_problem
 
     problem = compiler_problem()
     return problem is None, problem or "compiled by Numba at their first use"

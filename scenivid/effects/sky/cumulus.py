@@ -14,11 +14,11 @@ from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
 from scenivid.effects.sky.puffs import grow_lobes, grow_puffs, place_lobes
 from scenivid.imaging.fields import Field, coarse_blur
+from scenivid.imaging.jit.kernels import clamp, kernel
 from scenivid.imaging.placement import evaluate
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range, clip, lerp, maximum, pointwise, stack
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import clamp, kernel
 
 
 @dataclass(frozen=True)

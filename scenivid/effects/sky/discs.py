@@ -24,13 +24,13 @@ from scenivid.imaging.colour import LUMA, luma_of
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import gaussian_blur, masked_mean
 from scenivid.imaging.geometry import warp_affine
+from scenivid.imaging.jit.kernels import clamp, lerp
 from scenivid.imaging.placement import evaluate, place, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range, exp, maximum, pointwise
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.trees import blend_leaves
-from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.handover import approach_share
 
 

@@ -14,10 +14,10 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import gradient_magnitude, masked_mean, square_kernel
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

@@ -13,10 +13,10 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import SAMPLES, value_of
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import lerp
 from scenivid.motion.handover import Handover, approach_share
 
 LaterFrames = Callable[[Fraction], Generator[tuple[Fraction, Canvas], None, None]]

@@ -27,11 +27,11 @@ from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import find_mirror
 from scenivid.effects.sky.wind import Wind
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.jit.kernels import clamp, lerp
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size
 from scenivid.motion.handover import Handover
 from scenivid.motion.masks import MaskTrack

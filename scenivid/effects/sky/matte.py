@@ -21,6 +21,7 @@ from scenivid.effects.sky.shapes import keep_shapes
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import square_kernel, to_uint8
+from scenivid.imaging.jit.kernels import clamp, kernel
 from scenivid.imaging.placement import evaluate, mix, to_host, update
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range, clip, convolve, lerp, maximum, minimum, pointwise, where_less
@@ -28,7 +29,6 @@ from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.imaging.tensors import array_module
-from scenivid.jit.kernels import clamp, kernel
 from scenivid.styles.tiling import round_up
 
 _POSSIBLE = 0.35

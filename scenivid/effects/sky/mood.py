@@ -15,10 +15,10 @@ from scenivid.effects.sky.daylight import SAMPLES, SKY_FROM, value_of
 from scenivid.effects.sky.palettes import SkyPalette, sample_ramp
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import square_kernel
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

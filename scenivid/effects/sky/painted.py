@@ -20,11 +20,11 @@ from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import to_uint8
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.placement import evaluate, place
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range, maximum, minimum, pointwise, stack
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import lerp
 
 _LEVEL = 1 / 255
 _MARGIN = 0.1

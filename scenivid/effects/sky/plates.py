@@ -11,10 +11,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.sky.view import GRID, SkyView
+from scenivid.imaging.jit.kernels import helper, kernel, lerp
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.imaging.tensors import is_tensor, sample_texture
-from scenivid.jit.kernels import helper, kernel, lerp
 
 Window = tuple[int, int, int, int]
 """Left, top, right and bottom on the canvas, in texels; multiples of `TILE`."""

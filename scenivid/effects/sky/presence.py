@@ -12,12 +12,12 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.doubt import resolve_doubt
 from scenivid.effects.sky.water import above_water, whole_water
 from scenivid.imaging.filters import masked_mean, square_kernel
+from scenivid.imaging.jit.kernels import clamp, lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import MOST_UNSEEN, MaskTrack
 from scenivid.motion.sampler import FlowSampler

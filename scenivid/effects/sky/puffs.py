@@ -11,9 +11,9 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import clamp, kernel
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Range
-from scenivid.jit.kernels import clamp, kernel
 
 Values = NDArray[np.float64]
 Spheres = NDArray[np.float64]

@@ -14,11 +14,11 @@ from numpy.random import Generator
 
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import lerp
 
 Size = tuple[int, int]
 

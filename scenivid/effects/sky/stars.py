@@ -11,10 +11,10 @@ import numpy as np
 from scenivid.effects.sky.layout import SkyLayout
 from scenivid.effects.sky.palettes import MOON_HEIGHT
 from scenivid.effects.sky.view import SkyView
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

@@ -17,10 +17,10 @@ from numpy.typing import NDArray
 
 from scenivid.effects.sky.pose import FLAT, CameraPose, Points, image_points
 from scenivid.imaging.filters import wide_blur
+from scenivid.imaging.jit.kernels import clamp
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.ramps import smoothstep
-from scenivid.jit.kernels import clamp
 from scenivid.motion.frame_motion import PlaneMotion
 
 Misfit = Callable[[Points], Points]

@@ -10,6 +10,7 @@ import numpy as np
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import masked_means, wide_blur
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.placement import add, to_host, update
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
@@ -17,7 +18,6 @@ from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.row_band import RowBand
-from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass
 
 from scenivid.effects.sky.painted import SPEEDS
-from scenivid.jit.kernels import lerp
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.motion.handover import approach_share
 
 _AGREEMENT = 0.25

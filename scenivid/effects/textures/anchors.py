@@ -14,11 +14,11 @@ import numpy as np
 
 from scenivid.effects.textures.history import TextureMotion
 from scenivid.imaging.filters import gaussian_blur
+from scenivid.imaging.jit.kernels import kernel, lerp, lerp4
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer, sample_position
-from scenivid.jit.kernels import kernel, lerp, lerp4
 from scenivid.motion.sampler import displace
 
 _SLIP = 0.3, 0.7

@@ -10,10 +10,10 @@ from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Paper, Wash
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, sobel_magnitude, stairs, to_uint8, wide_blur
+from scenivid.imaging.jit.kernels import clamp, pixelwise
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
-from scenivid.jit.kernels import clamp, pixelwise
 from scenivid.motion.sampler import displace
 
 _GLAZES = stairs([0.06, 0.19, 0.37, 0.57, 0.76, 0.92], [0, 0.12, 0.28, 0.47, 0.67, 0.85, 1.02], 0.025)

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane, cv
-from scenivid.jit.kernels import kernel
 from scenivid.pixels import Bitmap
 
 Points = NDArray[Any]

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.jit.kernels import ease
+from scenivid.imaging.jit.kernels import ease
 from scenivid.keyframe_rendering.cels.layout import Layer, Placement, expand_share
 from scenivid.keyframe_rendering.cels.mesh import (
     Points,

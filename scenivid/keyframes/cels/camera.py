@@ -16,9 +16,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.filters import gaussian_blur, square_kernel
+from scenivid.imaging.jit.kernels import clamp, kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
-from scenivid.jit.kernels import clamp, kernel
 from scenivid.keyframe_rendering.cels.mesh import (
     Points,
     Size,

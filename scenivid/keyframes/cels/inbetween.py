@@ -13,9 +13,9 @@ from itertools import pairwise
 import numpy as np
 
 from scenivid.imaging.filters import gaussian_blur
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
-from scenivid.jit.kernels import ease
 from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample_inside
 from scenivid.keyframes.cels.figures import Figure

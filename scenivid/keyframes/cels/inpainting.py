@@ -10,9 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.filters import masked_mean, square_kernel
+from scenivid.imaging.jit.kernels import clamp, helper, kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve
-from scenivid.jit.kernels import clamp, helper, kernel
 from scenivid.keyframe_rendering.cels.mesh import mix
 from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.masks import find_nearest, measure_depth

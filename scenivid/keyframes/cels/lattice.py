@@ -15,8 +15,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane, cv
-from scenivid.jit.kernels import kernel
 from scenivid.keyframe_rendering.cels.mesh import Points, Texture, Triangles, sample_inside, triangulate
 from scenivid.keyframes.cels.masks import find_nearest, grow
 from scenivid.keyframes.cels.matching import squared_length

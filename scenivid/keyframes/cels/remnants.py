@@ -13,8 +13,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import kernel
 from scenivid.imaging.planes import Plane, cv
-from scenivid.jit.kernels import kernel
 from scenivid.keyframe_rendering.cels.layout import recolour
 from scenivid.keyframe_rendering.cels.mesh import Texture, sample, sample_inside, view_through
 from scenivid.keyframe_rendering.correspondences import Mask

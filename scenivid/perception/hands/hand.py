@@ -8,8 +8,8 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.imaging.geometry import Array, View, invert, map_points
+from scenivid.imaging.jit.kernels import clamp, kernel
 from scenivid.imaging.planes import Plane
-from scenivid.jit.kernels import clamp, kernel
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 

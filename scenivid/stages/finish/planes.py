@@ -17,8 +17,8 @@ import numpy as np
 from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
 from scenivid.imaging.filters import sharpen
 from scenivid.imaging.ink import LOCAL, TINT
+from scenivid.imaging.jit.kernels import clamp, helper, kernel
 from scenivid.imaging.rows import repeat_ends, resized_row, resizer
-from scenivid.jit.kernels import clamp, helper, kernel
 from scenivid.stages.finish.guided import CRISP, fit_guide, sharpening_radius
 from scenivid.styles.card import RESIZE_THRESHOLD
 

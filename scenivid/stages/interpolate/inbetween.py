@@ -32,12 +32,12 @@ from scenivid.imaging.filters import (
     square_kernel,
     to_uint8,
 )
+from scenivid.imaging.jit.kernels import lerp
 from scenivid.imaging.placement import evaluate, scale_and_add
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import halve, resize
 from scenivid.imaging.row_band import RowBand
-from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX, zero_noise
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.planes import MotionFrame

@@ -19,10 +19,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.letterbox import detect_bars, rgb_luma_sampler
 from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
 from scenivid.imaging.tensors import resize_area
-from scenivid.jit.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import working_size

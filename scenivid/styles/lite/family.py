@@ -15,10 +15,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.jit.kernels import clamp, kernel, lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.jit.kernels import clamp, kernel, lerp
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import import_openvino
 from scenivid.pixels import PlanarImage, pad_planes

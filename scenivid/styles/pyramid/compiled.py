@@ -10,9 +10,9 @@ import numpy as np
 
 from scenivid.imaging.colour import Matrix, to_planes
 from scenivid.imaging.fields import rescale
+from scenivid.imaging.jit.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.imaging.planes import half_size, is_finite
 from scenivid.imaging.rows import resized_row, resizer, sample_position
-from scenivid.jit.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.colour_lut import Array, bake_lut_cached, look_up, pack_lut
 from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer, convolve, upsample

@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 from PIL import ExifTags, Image, ImageOps
 
 from scenivid.errors import ConfigError, DataError
+from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
-from scenivid.jit.kernels import ease
 from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import decode, keep_decodable, scan
 from scenivid.video.formats import JPEG

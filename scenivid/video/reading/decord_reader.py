@@ -20,7 +20,7 @@ import av
 import numpy as np
 
 from scenivid.errors import DependencyError, InputError
-from scenivid.jit.kernels import helper, kernel
+from scenivid.imaging.jit.kernels import helper, kernel
 from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.jit.kernels import helper, kernel, lerp
+from scenivid.imaging.jit.kernels import helper, kernel, lerp
 from scenivid.training.style.filters import Array, blur
 
 _START = 0.04

@@ -1,6 +1,6 @@
 """Compiles the common kernels on spare cores during a first run, and reports the progress.
 
-Numba compiles one function at a time in a process. Workers (`python -m scenivid.jit.precompile NAME…`)
+A process compiles one function at a time. Workers (`python -m scenivid.imaging.jit.precompile NAME…`)
 therefore fill the cache from the end of the pipeline, while the run itself begins at the start.
 """
 
@@ -20,8 +20,8 @@ from pkgutil import resolve_name
 
 import numpy as np
 
-from scenivid.jit.kernels import compile_listeners
-from scenivid.jit.signatures import Kind, kind_of
+from scenivid.imaging.jit.kernels import compile_listeners
+from scenivid.imaging.jit.signatures import Kind, kind_of
 from scenivid.machine.cores import available_cores
 
 KERNELS = {
@@ -102,7 +102,7 @@ class Precompiler:
         used = [name for name in KERNELS if f"scenivid.{name.rpartition('.')[0]}" in sys.modules]
         self._names = list(KERNELS) if self._everything else used
         count = min(max(available_cores() - 1, int(self._everything)), _MAX_WORKERS, len(self._names))
-        paths = [str(Path(__file__).parents[2]), *filter(None, [os.environ.get("PYTHONPATH")])]
+        paths = [str(Path(__file__).parents[3]), *filter(None, [os.environ.get("PYTHONPATH")])]
         with suppress(OSError):  # the run compiles whatever no worker does
             for index in range(count):
                 process = subprocess.Popen(

@@ -8,8 +8,8 @@ from pkgutil import resolve_name
 import pytest
 
 import scenivid
-from scenivid.jit import kernels, precompile
-from scenivid.jit.precompile import KERNELS, Precompiler, signature_of
+from scenivid.imaging.jit import kernels, precompile
+from scenivid.imaging.jit.precompile import KERNELS, Precompiler, signature_of
 
 SMALL = "imaging.colour._to_planes"
 
@@ -30,7 +30,7 @@ def test_the_table_lists_only_what_runs_call(tmp_path, monkeypatch):
     monkeypatch.setattr(kernels._Kernel, "__call__", record)
     for options in {"sky": "day"}, {"inference_size": 180, "quality": "best"}:
         settings = scenivid.StylizeSettings(duration=Fraction(1, 4), overwrite=True, device="cpu", **options)
-        scenivid.stylize(Path(__file__).parents[2] / "examples/clip.mp4", tmp_path / "out.mp4", settings)
+        scenivid.stylize(Path(__file__).parents[3] / "examples/clip.mp4", tmp_path / "out.mp4", settings)
     for name in KERNELS:
         assert (resolve_name(f"scenivid.{name}"), signature_of(name)) in called, name
 

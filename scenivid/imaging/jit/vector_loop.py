@@ -13,8 +13,8 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.jit.expressions import Instruction
-from scenivid.jit.vectors import LANES, Array, Pixels, Vectors, address, plan_columns, vector_kernel
+from scenivid.imaging.jit.expressions import Instruction
+from scenivid.imaging.jit.vectors import LANES, Array, Pixels, Vectors, address, plan_columns, vector_kernel
 
 _FULL = 0
 _NUMBER = -1

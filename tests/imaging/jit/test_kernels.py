@@ -11,14 +11,14 @@ import numpy as np
 import pytest
 
 from scenivid.errors import ConfigError
-from scenivid.jit import dispatcher, kernels
-from scenivid.jit.kernels import exp, kernel, lerp4, pixelwise, subroutine
+from scenivid.imaging.jit import dispatcher, kernels
+from scenivid.imaging.jit.kernels import exp, kernel, lerp4, pixelwise, subroutine
 from scenivid.machine import atomic, locks
 
 PROGRAM = """
 import logging, numpy as np
 from constants import GAIN
-from scenivid.jit.kernels import compile_listeners, kernel, subroutine
+from scenivid.imaging.jit.kernels import compile_listeners, kernel, subroutine
 
 @subroutine("f4[::1],")
 def first(values):

@@ -26,8 +26,8 @@ from zipfile import ZipFile
 import numba
 from llvmlite import binding
 
-from scenivid.jit.compiler import OPTIONS, parameter_types
-from scenivid.jit.signatures import Signature
+from scenivid.imaging.jit.compiler import OPTIONS, parameter_types
+from scenivid.imaging.jit.signatures import Signature
 
 _RUNTIME_OPTIONS = ("NUMBA_CACHE_DIR", "NUMBA_NUM_THREADS")
 """They don't affect the code."""

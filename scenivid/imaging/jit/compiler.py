@@ -15,7 +15,7 @@ from numba import types
 from numba.core import cgutils, sigutils
 from numba.extending import intrinsic
 
-from scenivid.jit.signatures import Kind, Signature
+from scenivid.imaging.jit.signatures import Kind, Signature
 
 OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization

@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.jit.signatures import Signature, kind_of
+from scenivid.imaging.jit.signatures import Signature, kind_of
 from scenivid.machine.compiled_cache import entry_name, file_checksum, kernel_cache
 
 if TYPE_CHECKING:
-    from scenivid.jit.dispatcher import CompiledFunction
+    from scenivid.imaging.jit.dispatcher import CompiledFunction
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 _Values = TypeVar("_Values", bound=Any)
@@ -55,7 +55,7 @@ class _Helper:
     @cached_property
     def compiled(self) -> Any:
         """What Numba calls in this function's place."""
-        from scenivid.jit.compiler import inline
+        from scenivid.imaging.jit.compiler import inline
 
         return inline(self._translate())
 
@@ -75,7 +75,7 @@ class _Helper:
 
     def _translate(self) -> FunctionType:
         """The function with float32 constants, and with what Numba calls in place of its helpers."""
-        from scenivid.jit.compiler import extremum
+        from scenivid.imaging.jit.compiler import extremum
 
         code = self._function.__code__
         names = {"min": extremum("<"), "max": extremum(">")}
@@ -106,7 +106,7 @@ class _Kernel(_Helper):
             return self._loaded[signature]
 
     def _load_or_compile(self, signature: Signature) -> CompiledFunction:
-        from scenivid.jit.dispatcher import CompiledFunction, describe_compiler
+        from scenivid.imaging.jit.dispatcher import CompiledFunction, describe_compiler
 
         place = self.__module__, self._function.__name__  # Numba names its files so, and imports the module
         name = entry_name(describe_compiler(), _own_digest(), place, self.digest, signature)
@@ -143,7 +143,7 @@ class _Subroutine(_Helper):
 
     @cached_property
     def compiled(self) -> Any:
-        from scenivid.jit.compiler import call_by_symbol
+        from scenivid.imaging.jit.compiler import call_by_symbol
 
         callee = self._kernel.load(self._signature)
         return call_by_symbol(self._symbol, self._signature, callee.return_type, self._kernel.compiled)
@@ -183,7 +183,7 @@ class _Generated(_Kernel):
         """This is too quick for a message or for workers."""
 
     def _translate(self) -> FunctionType:
-        from scenivid.jit.compiler import wrap_emitter
+        from scenivid.imaging.jit.compiler import wrap_emitter
 
         return wrap_emitter(self._function, self._parameters)
 
@@ -273,7 +273,7 @@ def exp(power: Any) -> Any:
 class _Lerp4(_Helper):
     @cached_property
     def compiled(self) -> Any:
-        from scenivid.jit.compiler import vector_lerp4
+        from scenivid.imaging.jit.compiler import vector_lerp4
 
         return vector_lerp4()
 

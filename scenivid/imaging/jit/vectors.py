@@ -13,7 +13,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.jit.kernels import generated_kernel
+from scenivid.imaging.jit.kernels import generated_kernel
 from scenivid.machine.compiled_cache import file_checksum
 
 Array = np.ndarray[Any, np.dtype[np.float32]]
