@@ -18,8 +18,7 @@ from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
 ROOMS = {"train": ("training", "similarity"), "eval": ("evaluation", "similarity"), "onnx": ("styles",),
-         "openvino": ("styles",), "torch": ("",),
-         "pairs": ("training",), "cluster": ("cluster",)}  # fmt: skip
+         "torch": ("",), "pairs": ("training",), "cluster": ("cluster",)}  # fmt: skip
 """The rooms of the package whose code may use an extra."""
 TOOLS = {"ruff", "mypy", "setuptools", "httpx2", "pytest-xdist"}
 """Commands, plug-ins, and what others import."""
