@@ -158,7 +158,7 @@ def tint(rgb: np.ndarray, found: np.ndarray) -> np.ndarray:
 
 def _label(model: SceneModel, rgb: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     classes = model(cv2.resize(rgb, size[::-1], interpolation=cv2.INTER_AREA) / np.float32(255))
-    return np.asarray(cv2.resize(np.dstack(classes), rgb.shape[1::-1]).argmax(2))
+    return np.asarray(cv2.resize(np.dstack(list(classes)), rgb.shape[1::-1]).argmax(2))
 
 
 def main() -> None:

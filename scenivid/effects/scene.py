@@ -26,7 +26,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.placement import place
-from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.tensors import array_module
 from scenivid.motion.consistency import working_size
@@ -115,7 +115,7 @@ class Scene:
         """`small` for measurements. Its overlays are replaced by their surroundings."""
         if self.overlays is None:
             return self.small
-        is_covered = resize(self.overlays, self.small.shape[:2]) > 0
+        is_covered = cv.resize(self.overlays, self.small.shape[1::-1]) > 0
         if is_covered.all():
             return self.small
         around = masked_mean(self.small, np.asarray(~is_covered, np.float32), _FILL_SIGMA)

@@ -63,10 +63,10 @@ def build(request: Request) -> Chain:
     settings = request.settings
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
-    if isinstance(find_style_source(settings), KeyframeSource):
+    if isinstance(painted := find_style_source(settings), KeyframeSource):
         from scenivid.keyframe_rendering import renderer
 
-        keyframes = renderer.KeyframeRenderer(find_style_source(settings).cache)
+        keyframes = renderer.KeyframeRenderer(painted.cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
     style, model = open_style(request, keyframes)

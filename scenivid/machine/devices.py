@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import re
 import runpy
+from collections.abc import Callable
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
@@ -79,7 +80,7 @@ def _read_torch_build() -> dict[str, Any]:
 
 
 _DEVICE_NAMES = "auto, cpu, cuda, cuda:N, mps, xpu or xpu:N"
-_DEVICE_COUNTS = {
+_DEVICE_COUNTS: dict[str, Callable[[], int]] = {
     "cpu": lambda: 1,
     "cuda": lambda: torch.cuda.device_count(),
     "mps": lambda: int(torch.backends.mps.is_available()),

@@ -143,10 +143,10 @@ def _redraw_strokes(
     )
     box = columns.start, rows.start, columns.stop, rows.stop
     planes = opacity, on_faces, map_features(faces, opacity.shape)
-    matte, share, features = (resize(plane, canvas.size)[rows, columns] for plane in planes)
+    matte, share, features = (cv.resize(plane, canvas.size[::-1])[rows, columns] for plane in planes)
     reach = round(_EDGE_REACH * max(canvas.size[0] / len(opacity), 1))
     strokes = find_strokes(FaceRegion(255 * filmed.read(box), matte > 0, features > 0, reach))
-    canvas.over(box, strokes.rgb / 255, strokes.opacity * share / np.float32(255))
+    canvas.over(box, strokes.rgb / np.float32(255), strokes.opacity * share / np.float32(255))
 
 
 def _read_planes(canvas: Canvas, size: tuple[int, ...]) -> list[Plane]:

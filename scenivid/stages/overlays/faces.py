@@ -54,8 +54,8 @@ def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | No
     if not faces:
         return None
     size = tuple(-(-side // _REDUCTION) for side in overlays.opacity.shape)
-    covered = resize(overlays.opacity, size)
-    strokes = covered if overlays.on_card is None else resize(overlays.on_card, size)
+    covered = cv.resize(overlays.opacity, size[::-1], interpolation=cv2.INTER_AREA)
+    strokes = covered if overlays.on_card is None else cv.resize(overlays.on_card, size[::-1])
     enclosed = fill_outlines((strokes > 0).view(np.uint8))
     protected = np.zeros(size, np.float32)
     for face in faces:
@@ -68,7 +68,7 @@ def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | No
 
 def map_features(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Grey:
     """1 where one of the faces may have its eyes, brows, nostrils or lips, at a height and width."""
-    return np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0).astype(np.uint8)
+    return np.asarray(np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0), np.uint8)
 
 
 def _measure_distances(face: HeadPlace, size: tuple[int, ...]) -> Plane:

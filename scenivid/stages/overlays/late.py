@@ -31,7 +31,8 @@ class KeepLateCaptions(BufferingStage):
         self.workers = keep.workers
         self._keep = keep
         self._reader = reader
-        self.restore(None)
+        self._previous: Frame | None = None
+        self._held: list[Frame] = []
 
     def steps(self) -> list[Step]:
         return [Step(self._collect, ordered=True), Step(call)]
@@ -41,8 +42,8 @@ class KeepLateCaptions(BufferingStage):
         return self._complete(held, self._previous, None)
 
     def restore(self, state: Any) -> None:
-        self._previous: Frame | None = None
-        self._held: list[Frame] = []
+        self._previous = None
+        self._held = []
 
     def _collect(self, frame: Frame) -> Callable[[], list[Any]]:
         if frame.reuses_overlays:
