@@ -10,6 +10,7 @@ from actors import Actor, Studio
 from small_runs import read
 from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_and_tensors, write
 
+from scenivid import frames
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.keyframes.faces.capture import to_canvas
 from scenivid.machine.openvino_import import core
@@ -45,8 +46,8 @@ def talk(tmp_path, monkeypatch):
     studio = Studio(monkeypatch, (96, 160))
     monkeypatch.setattr("scenivid.engine.build.face_models", lambda *_, **__: studio)
     monkeypatch.setattr(parts, "people_parser", lambda *_, **__: studio.parser)
-    frames = [studio.scene(Actor(80 + np.sin(step), 36, 26)).source.read() for step in range(14)]
-    return write(tmp_path / "talk.mkv", [np.uint8(frame * 255) for frame in frames])
+    images = [studio.scene(Actor(80 + np.sin(step), 36, 26)).source.read() for step in range(14)]
+    return write(tmp_path / "talk.mkv", [np.uint8(image * 255) for image in images])
 
 
 def test_the_parser_tells_hair_skin_and_glasses_apart():
@@ -104,3 +105,14 @@ def test_only_needs_no_download(pan, tmp_path):
     assert not [note for note in stylize(pan, tmp_path / "out.mkv", settings).notes if "person" in note]
     change = (read(tmp_path / "out.mkv")[0].float() - read(pan)[0]).abs()
     assert change[..., 40:60, 72:88].mean() > 2 and change[0, :, :8, :8].max() <= 1
+
+
+@pytest.mark.skipif(not wheel.FACES.is_cached, reason="needs the face models")
+@pytest.mark.parametrize("opacity", [1, 0.6])
+def test_a_banner_below_the_chin_leaves_a_black_and_white_face_grey(opacity):
+    image = np.pad(np.repeat(PORTRAITS[:, :320, 1:2], 3, 2), ((0, 0), (80, 80), (0, 0)), "edge")
+    image[270:] = image[270:] * (1 - opacity) + opacity * np.array([200, 20, 30])
+    cv2.putText(image, "LIVE FROM PARIS", (110, 305), 0, 1, (255, 255, 255), 2)
+    ((result, _),) = frames([image], StylizeSettings(device="cpu"))
+    face = result[110:235, 180:300]
+    assert np.abs(np.int16(face) - image[110:235, 180:300]).mean() > 8 and np.ptp(face, axis=2).max() < 8

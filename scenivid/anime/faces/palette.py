@@ -84,11 +84,15 @@ def filter_skin(before: Array | None, seen: Array) -> Array:
     return lerp(before, seen, max(float(follow_share(change, _WAVERING)), _SKIN_RATE))
 
 
-def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
-    """The paints that go with a skin colour and with the stylized frame on the head grid, RGB."""
+def mix_palette(skin: Array, styled: Array, matte: SkinMatte, colour: float) -> FacePalette:
+    """The paints that go with a skin colour and with the stylized frame on the head grid, RGB.
+
+    `colour` is as in `Light`. Unlike that frame, it doesn't count a banner below the chin.
+    """
     peak = float(skin.max()) + 1e-3
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
-    saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
+    has_colour = max(colour, ramp(float(np.ptp(skin)) / peak, *_COLOURED))  # a night has little elsewhere
+    saturation = has_colour * ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
     shade = _mix_shade(skin, saturation)
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * lerp(
         1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)

@@ -6,6 +6,8 @@ from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
+import numpy as np
+
 from scenivid.anime.faces.beard import shape_overhang
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.faces.cel import Cel
@@ -76,11 +78,12 @@ class Faces:
             skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}
             if not scene.handover.flash:
                 self._skins = skins
+        colour = 1.0 if scene.light is None else np.asarray(scene.light.colour).item()
         for number, (head, character) in reversed(faces.items()):  # smaller faces are farther away
             cel = frame.through(head.face.matrix)
             level = cast.people.faces[number].visibility.skin.level
             with keep_hands(cel, head, cast.labels.maps[number], cast.labels.hands, level):
-                self._draw(cel, head.face, character, styled[number], skins[number])
+                self._draw(cel, head.face, character, styled[number], skins[number], colour)
             if character.visibility.has_features:
                 scene.applied("faces")
 
@@ -115,11 +118,13 @@ class Faces:
         self.characters = characters
         return faces
 
-    def _draw(self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array) -> None:
-        """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""
+    def _draw(
+        self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array, colour: float
+    ) -> None:
+        """Draw one face on a cel in its head coordinates. The last arguments are those of `mix_palette`."""
         matte = character.matte
         grid = cel.through(matte.grid.view.matrix)
-        palette = mix_palette(paint, styled, matte)
+        palette = mix_palette(paint, styled, matte, colour)
         cel = replace(
             cel,
             saturation=palette.saturation,
