@@ -66,7 +66,7 @@ class Keyframes:
 def read_keyframes(index: Path | None) -> Keyframes | None:
     """Read the keyframes' positions from `index`, the main file of a video's cached tracking results.
 
-    Returns None if there is no such file, or if it is damaged.
+    Returns None if there is no such file, or if an earlier release wrote it.
     """
     if index is None:
         return None

@@ -85,7 +85,7 @@ class Fades:
 
     @classmethod
     def read(cls, entries: Mapping[str, NDArray[Any]]) -> Fades:
-        """Read them from a tracking index, which has this entry only if there are any."""
+        """Read them from a tracking index. Those of earlier releases have none."""
         return cls(entries.get(_ENTRY, np.zeros(0, _ROW)))
 
     def as_entries(self) -> Iterator[tuple[str, NDArray[Any]]]:

@@ -60,7 +60,7 @@ class Exemplar:
 
     paint: Bitmap
     """RGB, [H, W, 3], or premultiplied RGBA, [H, W, 4]."""
-    guide: Bitmap
+    guide: Bitmap | None = None
     """The source's RGB, and the brightness of the brush texture plus `NEUTRAL_TEXTURE`, [H, W, 4]."""
     labels: Bitmap | None = None
     """Labels of the connected areas of paint that the source doesn't explain, [H, W]; 0 elsewhere."""
@@ -99,11 +99,11 @@ def redraw(
 
     Args:
         image: the frame, RGB, [H, W, 3].
-        exemplars: the keyframes that `mapping` refers to, at the frame's size.
+        exemplars: the keyframes that `mapping` refers to, at the frame's size and with `guide` set.
         hidden: pixels that the caller will paint over, which needn't be redrawn.
     """
     paint = sample_exemplars({i: e.paint for i, e in exemplars.items()}, mapping, cv2.INTER_CUBIC)
-    guide = sample_exemplars({i: e.guide for i, e in exemplars.items()}, mapping)
+    guide = sample_exemplars({i: e.guide for i, e in exemplars.items() if e.guide is not None}, mapping)
     change = detect_change(image, np.asarray(cv2.cvtColor(guide, cv2.COLOR_RGBA2RGB), np.uint8))
     inside = in_bounds(mapping.offset)
     tracked = None

@@ -28,6 +28,7 @@ from scenivid.keyframe_rendering.correspondences import (
     compose_into,
     compose_upsampled,
     in_bounds,
+    sample_exemplars,
     warp,
 )
 from scenivid.keyframe_rendering.coverage import read_keyframes
@@ -62,7 +63,7 @@ class KeyframeRenderer:
     """Renders a video's frames from the cached tracking results of its keyframes. It is thread-safe."""
 
     def __init__(self, path: Path) -> None:
-        """Open the main .npz file of a video's tracking results.
+        """Open the main .npz file of a video's tracking results, or that of one part of a shot.
 
         Raises:
             CheckpointError: the file is missing or damaged.
@@ -76,14 +77,16 @@ class KeyframeRenderer:
             self._order, self._intervals = entries["order"], entries["shots"]
             self._seconds = np.array([float(Fraction(str(time))) for time in entries["times"]])
             self._thumbnails = entries["glances"].astype(np.float32)
-            files = [path.with_name(str(name)) for name in entries["stretches"]]
-            self._files = [files[interval] for interval in self._intervals]
-            self.short_side = int(entries["short_side"])
+            self.indexed = indexed = "stretches" in entries
+            """False for the file of a single interval, which earlier releases wrote."""
+            files = [path.with_name(str(name)) for name in entries.get("stretches", ())]
+            self._files = [files[interval] if indexed else path for interval in self._intervals]
+            self.short_side = int(entries["short_side"]) if indexed else min(entries["painting0"].shape[:2])
             """Shorter side of the exemplars, in pixels."""
             self._faces = FaceRenderer(path) if FACES_ENTRY in entries else None
             self._fades = Fades.read(entries)
         self._open_cels = lru_cache(2)(lambda file: CelRenderer.open(file, self._faces))
-        self._cache = storage.FrameCache()
+        self._cache = storage.FrameCache() if indexed else None
         keyframes = read_keyframes(path)
         self.transparent = keyframes is not None and keyframes.transparent
         """Whether the result is a layer with alpha."""
@@ -121,30 +124,36 @@ class KeyframeRenderer:
         def render_uncached() -> Bitmap:
             with self._lock:
                 model = self._read_regressor(file)
-            mapping = self._interpolate(image, *neighbours)
+            mapping = self._interpolate(image, *neighbours, redraws=model is not None)
             with self._lock:
                 exemplars = {i: self._read_exemplar(file, i, size) for i in mapping.used_indices()}
+            if model is None:
+                return sample_exemplars({i: e.paint for i, e in exemplars.items()}, mapping, cv2.INTER_CUBIC)
             if self._faces:
                 interval_s = self._seconds[self._intervals == self._intervals[neighbours[0]]][[0, -1]]
                 if people := self._faces.find(image, float(time), interval_s):
                     return redraw_with_faces(image, mapping, exemplars, model, people)
             return redraw(image, mapping, exemplars, model)
 
+        if self._cache is None:
+            return render_uncached()
         variant = self._faces.cache_key(float(time)) if self._faces else ""
         return self._cache.get(file, image, time, render_uncached, variant)
 
-    def _interpolate(self, image: Bitmap, first: int, second: int, t: float) -> Correspondences:
+    def _interpolate(
+        self, image: Bitmap, first: int, second: int, t: float, redraws: bool
+    ) -> Correspondences:
         """Map a frame's pixels to the keyframes, at the fraction `t` between two frames with stored maps."""
         reference, before = self._tracked_frame(first)
         size = image.shape[0], image.shape[1]
         image = storage.rescale(image, reference.shape[:2])
         confidence = texture_confidence(image)
-        backward, backward_error = self._flow_to(image, reference, confidence)
+        backward, backward_error = self._flow_to(image, reference, confidence, redraws)
         mapping = compose_upsampled(before, _resize_flow(backward, size))
         if t == 0:
             return mapping
         reference, after = self._tracked_frame(second)
-        forward, forward_error = self._flow_to(image, reference, confidence)
+        forward, forward_error = self._flow_to(image, reference, confidence, redraws)
         earlier, later = compose(before, backward), compose(after, forward)
         delta, same_exemplar = later.offset - earlier.offset, earlier.index == later.index
         close = (np.abs(delta).max(axis=0) < _AGREEMENT_PX) & same_exemplar
@@ -152,9 +161,9 @@ class KeyframeRenderer:
         delta *= close  # offsets into different exemplars can't be compared
         switch = (transition_order(image) < 255 * t) | (backward_error > forward_error + _DECISIVE_ERROR)
         switch &= backward_error > forward_error - _DECISIVE_ERROR
-        # An entire eye comes from the tracked frame that shows it, not a part of it.
-        advantage = np.where(same_exemplar, np.float32(0), backward_error - forward_error)
-        switch = override_by_error(switch, advantage)
+        if redraws:  # an entire eye comes from the tracked frame that shows it, not a part of it
+            advantage = np.where(same_exemplar, np.float32(0), backward_error - forward_error)
+            switch = override_by_error(switch, advantage)
         switch &= ~agree
         mapping.offset[:] += _resize_flow(delta * agree * np.float32(t), size)
         if switch.any():
@@ -167,13 +176,16 @@ class KeyframeRenderer:
         with self._lock:
             return self._read_frame(self._files[number], int(self._order[number]))
 
-    def _flow_to(self, image: Bitmap, reference: Bitmap, confidence: Plane) -> tuple[Plane, Plane]:
+    def _flow_to(
+        self, image: Bitmap, reference: Bitmap, confidence: Plane, redraws: bool
+    ) -> tuple[Plane, Plane]:
         """Return the flow to a tracked frame, and the photometric error that remains after warping by it."""
         reference, figure = np.ascontiguousarray(reference[..., :3]), reference[..., 3:]
         flow = fill_flat_areas(estimate_flow(self._dis, image, reference), confidence)
         if figure.size:
             flow = follow_figure(flow, image, reference, np.ascontiguousarray(figure[..., 0]), confidence)
-        flow = pin_background(flow, confidence)
+        if redraws:  # files of earlier releases render as they did
+            flow = pin_background(flow, confidence)
         return flow, np.where(in_bounds(flow), local_error(image, warp(reference, flow)), np.float32(255))
 
     def _neighbours(self, image: Bitmap, time: Fraction) -> tuple[int, int, float]:

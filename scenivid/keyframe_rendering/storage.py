@@ -2,7 +2,7 @@
 
 Each *interval*, a part of a shot between keyframes or scene cuts, has a self-contained file with its
 keyframes, the correspondences of its tracked frames, and its colour model. An *index* file in the same folder
-lists the tracked frames of all intervals.
+lists the tracked frames of all intervals. Earlier releases wrote one interval file, which is its own index.
 """
 
 from __future__ import annotations
@@ -99,13 +99,16 @@ def tracking_size(height: int, width: int) -> tuple[int, int]:
 
 
 def save_interval(
-    exemplars: Iterable[Exemplar], frames: Iterable[TrackedFrame], path: Path, model: ColourRegressor
+    exemplars: Iterable[Exemplar | Bitmap],
+    frames: Iterable[TrackedFrame],
+    path: Path,
+    model: ColourRegressor | None = None,
 ) -> None:
     """Write the keyframes and tracking results of one part of a shot to an .npz file.
 
     Args:
         frames: in any order. They are consumed before `exemplars`, the keyframes.
-        model: predicts the paint where tracking fails.
+        model: predicts the paint where tracking fails; without one, nothing is redrawn.
 
     Raises:
         OutputError: the file can't be written.
@@ -118,13 +121,15 @@ def save_interval(
             put(f"key{number}", 2 * frame.mapping.index + frame.mapping.exact)
             put(f"picture{number}", frame.image if frame.reference is None else frame.reference)
             rows.append((number, str(frame.time), frame.shot, index_thumbnail(frame.image), frame.unmatched))
-        for number, exemplar in enumerate(exemplars):
+        for number, item in enumerate(exemplars):
+            exemplar = item if isinstance(item, Exemplar) else Exemplar(item)
             images = {"painting": exemplar.paint, "guide": exemplar.guide, "labels": exemplar.labels}
             for name, image in images.items():
                 if image is not None:
                     put(f"{name}{number}", image)
-        for number, array in enumerate((model.bounds, *model.layers)):
-            put(f"model{number}", array)
+        if model is not None:
+            for number, array in enumerate((model.bounds, *model.layers)):
+                put(f"model{number}", array)
         rows.sort(key=lambda row: Fraction(row[1]))
         for column, name in enumerate(("order", "times", "shots", "glances", "unmatched")):
             put(name, np.array([row[column] for row in rows]))
@@ -189,17 +194,17 @@ def read_exemplar(path: Path, index: int, size: tuple[int, int]) -> Exemplar:
     """Read a painted or synthesized keyframe from a file of tracking results, resized to `size`."""
     with open_archive(path) as entries:
         paint = rescale(entries[f"painting{index}"], size)
-        guide, labels = entries[f"guide{index}"], entries.get(f"labels{index}")
+        guide, labels = entries.get(f"guide{index}"), entries.get(f"labels{index}")
     if labels is not None:
         labels = cv.resize(labels, size[::-1], interpolation=cv2.INTER_NEAREST)
-    return Exemplar(paint, rescale(guide, size), labels)
+    return Exemplar(paint, None if guide is None else rescale(guide, size), labels)
 
 
-def read_regressor(path: Path) -> ColourRegressor:
-    """Read the network that predicts painted colours from a file of tracking results."""
+def read_regressor(path: Path) -> ColourRegressor | None:
+    """Read the network that predicts painted colours from a file of tracking results; old files have none."""
     with open_archive(path) as entries:
         arrays = [entries[name] for name in sorted(entries) if name.startswith("model")]
-    return ColourRegressor(tuple(arrays[1:]), arrays[0])
+    return ColourRegressor(tuple(arrays[1:]), arrays[0]) if arrays else None
 
 
 def index_thumbnail(image: Bitmap) -> Bitmap:

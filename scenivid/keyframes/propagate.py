@@ -151,7 +151,7 @@ class IntervalPropagator:
         """The synthesizer holds the keyframes that bound this part of the shot, or else similar ones."""
         keyframes = synthesizer.exemplars
         self._sampler, self._synthesizer, self._keyframe_count = sampler, synthesizer, len(keyframes)
-        guides = [keyframe.guide for keyframe in keyframes]
+        guides = [keyframe.guide for keyframe in keyframes if keyframe.guide is not None]
         self._size = size = tracking_size(*guides[0].shape[:2])
         self._alphas = [resize_image(k.paint[..., 3], size) for k in keyframes if k.paint.shape[2] == 4]
         self._opaque = all(alpha.min() == 255 for alpha in self._alphas)

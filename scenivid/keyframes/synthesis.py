@@ -115,6 +115,7 @@ class KeyframeSynthesizer:
         texture = np.empty(len(y), np.uint8)
         for index, exemplar in enumerate(self.exemplars):
             if (uses := patches.index[small] == index).any():
+                assert exemplar.guide is not None
                 texture[uses] = sample_points(exemplar.guide, from_x[uses], from_y[uses], cv2.INTER_NEAREST)[
                     :, 3
                 ]

@@ -8,7 +8,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scenes import pan, texture
-from tracking_files import save_tracking
 
 from scenivid.errors import CheckpointError
 from scenivid.keyframe_rendering.correspondences import (
@@ -19,7 +18,7 @@ from scenivid.keyframe_rendering.correspondences import (
     sample_exemplars,
 )
 from scenivid.keyframe_rendering.renderer import KeyframeRenderer
-from scenivid.keyframe_rendering.storage import TrackedFrame
+from scenivid.keyframe_rendering.storage import TrackedFrame, save_interval
 
 pytestmark = pytest.mark.torch
 SIZE = (120, 200)
@@ -50,7 +49,7 @@ def relative_error(result: np.ndarray, number: int) -> float:
 
 
 def test_strokes_follow_the_scene_between_two_tracked_frames(tmp_path: Path) -> None:
-    file = save_tracking(tmp_path, (FRAMES[0], painting(0), [tracked_frame(6), tracked_frame(0)]))
+    save_interval([painting(0)], [tracked_frame(6), tracked_frame(0)], file := tmp_path / "interval.npz")
     renderer = KeyframeRenderer(file)
     assert renderer.short_side == SIZE[0]
     assert (
@@ -63,9 +62,10 @@ def test_strokes_follow_the_scene_between_two_tracked_frames(tmp_path: Path) -> 
 
 def test_a_frame_from_elsewhere_is_recognised_by_what_it_shows(tmp_path: Path) -> None:
     other = (texture(*SIZE, 9)[0].numpy().transpose(1, 2, 0) * 255).astype(np.uint8)
-    later = TrackedFrame(Fraction(9), 1, other, identity_map(SIZE, 0))
-    first = FRAMES[0], painting(0), [tracked_frame(0), tracked_frame(6)]
-    file = save_tracking(tmp_path, first, (other, other, [later]))
+    later = TrackedFrame(Fraction(9), 1, other, identity_map(SIZE, 1))
+    save_interval(
+        [painting(0), other], [tracked_frame(0), tracked_frame(6), later], file := tmp_path / "interval.npz"
+    )
     assert relative_error(KeyframeRenderer(file).render_planes(CAMERA[1], Fraction(9)), 1) < 0.15
 
 

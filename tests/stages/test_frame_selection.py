@@ -14,7 +14,6 @@ import torch
 from shots_clip import check_resumed_and_split_runs, make_video
 from small_runs import random_settings, read
 from torch import Tensor
-from tracking_files import save_tracking
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
@@ -25,7 +24,7 @@ from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
 from scenivid.keyframe_rendering.correspondences import identity_map
-from scenivid.keyframe_rendering.storage import TrackedFrame
+from scenivid.keyframe_rendering.storage import TrackedFrame, save_interval
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.checkpoint import ModelCard
@@ -112,10 +111,10 @@ def test_other_intervals_are_refused(wanted: int) -> None:
 @pytest.mark.parametrize("device", DEVICES)
 @pytest.mark.parametrize("wanted", ["interpolate", "twos", "carried"])
 def test_inference_on_a_gpu_gives_the_video_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
-    video = make_video(tmp_path / "in.mp4", shots=2)
+    video, keys = make_video(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
     shown = np.moveaxis(read(video)[0][3].numpy(), 0, 2)
     station = TrackedFrame(Fraction(0), 0, shown, identity_map(shown.shape[:2], 0))
-    keys = save_tracking(tmp_path, (shown, shown // 4, [station]))
+    save_interval([shown // 4], [station], keys)
     lossless = {"codec": "ffv1", "pixel_format": "yuv420p"}  # no GPU has an encoder for it
     plain = replace(random_settings(tmp_path), duration=Fraction(2, 5), **lossless)
     asked = replace(plain, **{wanted: {"interpolate": 3, "twos": True, "carried": keys}[wanted]})

@@ -79,7 +79,7 @@ def render_within_bars(
     Args:
         size: the height and width to which `bars` refer.
     """
-    if not bars:
+    if not bars or not keyframes.indexed:
         return keyframes.render_planes(rgb, time_s)
     letterboxed, inner = np.zeros_like(rgb), (slice(None), *bars.content(size, (rgb.shape[1], rgb.shape[2])))
     letterboxed[inner] = rgb[inner]
