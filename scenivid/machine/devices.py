@@ -137,9 +137,13 @@ def free_memory(device: torch.device) -> int:
 
 def available_memory() -> int:
     """Available system memory, in bytes."""
-    import psutil  # not needed to start the command line
+    try:
+        lines = Path("/proc/meminfo").read_text().splitlines()
+        return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable"))
+    except (OSError, StopIteration):  # not Linux
+        import psutil
 
-    return int(psutil.virtual_memory().available)
+        return int(psutil.virtual_memory().available)
 
 
 def _cpu_has_bf16() -> bool:
