@@ -297,6 +297,15 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     page.get_by_role("button", name="Save as style").click()
     page.locator(".preset").wait_for()
     assert violations(page) == []
+    # The confirmation lasts only a second, so the page itself waits for it.
+    text_and_label = """button => new Promise(resolve => {
+      new MutationObserver(() => resolve([button.textContent, button.ariaLabel]))
+        .observe(button, {subtree: true, childList: true, characterData: true});
+      button.focus();
+      button.click();
+    })"""
+    copy = page.locator(".preset").get_by_role("button", name="Copy command")
+    assert copy.evaluate(text_and_label) == ["Copied", None]
     page.get_by_role("button", name="Dark theme").click()
     assert violations(page) == []
     page.goto(f"{quick.address}scenivid/api.html")

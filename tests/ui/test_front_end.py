@@ -22,6 +22,21 @@ def test_every_language_has_every_text_with_the_same_placeholders(language):
     }
 
 
+@pytest.mark.parametrize("language", sorted(LOCALES))
+def test_an_accessible_name_contains_the_visible_text_in_every_language(language):
+    """WCAG 2.5.3, for the controls that have two texts. Like axe, it ignores what is in parentheses."""
+    texts = LOCALES[language]
+    visible_texts = {
+        "save_video": texts["save"],
+        "save_image": texts["save"],
+        "style_file_about": texts["style_file"].rstrip("…"),
+        "results_n": "{n}",
+    }
+    for key, visible in visible_texts.items():
+        name = re.sub(r"[(（].*?[)）]", "", texts[key])
+        assert visible.casefold() in name.casefold(), key
+
+
 def test_the_front_end_knows_no_back_end():
     for path in WEB.glob("src/ui/*.ts*"):
         assert not re.search(r'from "\.\./|/api/', path.read_text(encoding="utf-8")), path.name

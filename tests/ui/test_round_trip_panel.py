@@ -91,7 +91,7 @@ def test_the_suggested_frame_is_copied_with_an_example_and_its_keyframe_can_be_m
     button(page, "Keyframe at 0:00.46").press("ArrowRight")  # frame 12 is taken
     expect(button(page, "Keyframe at 0:00.54")).to_be_focused()
     page.locator(".paintings [data-problem]").drag_to(track, target_position={"x": 6.5 * width, "y": 20})
-    button(page, "Compare keyframe 1 with its frame").click()
+    page.get_by_role("button", name="Compare keyframe 1 with its frame").click()
     button(page, "Move it one frame earlier").click()
     assert propagated_times(page, requests) == [0.041, 0.25, 0.541, 0.833]
 
@@ -120,7 +120,7 @@ def test_a_stray_image_and_a_removal_are_undone_and_the_comparison_follows(page,
     original, cards = requests["painted"][-1]["painted"], page.locator(".paintings li")
     bring_back(page, "grey", 0.083, "unpainted")
     expect(page.get_by_role("alert")).to_contain_text("wasn't redrawn")
-    button(page, "Compare keyframe 1 with its frame").click()
+    page.get_by_role("button", name="Compare keyframe 1 with its frame").click()
     bring_back(page, "red", 0.083)
     expect(page.locator(".history")).to_contain_text("Keyframes replaced: 1")
     red = """(() => {
@@ -174,7 +174,7 @@ def test_a_sheet_is_copied_pasted_reviewed_and_rendered_across_reloads(page, tmp
     assert propagated_times(page, requests) == [0.083, 0.833]
     assert page.locator(".options").evaluate("box => box.scrollHeight <= box.clientHeight")
     assert violations(page) == []
-    button(page, "Compare keyframe 2 with its frame").click()
+    page.get_by_role("button", name="Compare keyframe 2 with its frame").click()
     page.locator(".wipe[data-view=keyframe]").wait_for()
     expect(page.get_by_label("Frame", exact=True)).to_have_value("12")
     button(page, "Use anyway").click()

@@ -122,8 +122,10 @@ def alerts(page: sync_api.Page) -> list[str]:
 def start_over(page: sync_api.Page) -> None:
     """Reset the options and remove all files, which leads back to the landing page."""
     if page.locator(".editor").count():
-        page.get_by_text("Advanced").click()
-        page.get_by_role("button", name="Reset").click()
+        reset = page.get_by_role("button", name="Reset")
+        if not reset.is_visible():  # a failed test may have left the panel open
+            page.get_by_text("Advanced").click()
+        reset.click()
     while (remove := page.get_by_role("button", name="from the list")).count():
         remove.first.click()
     while (delete := page.get_by_role("button", name="Delete")).count():

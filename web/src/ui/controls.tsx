@@ -42,7 +42,7 @@ export const Icon = ({ name }: { name: IconName }) => (
 
 type ButtonProps = Omit<ComponentProps<"button">, "onClick"> & { icon?: IconName; label?: string; onClick(): unknown };
 
-/** `label` names a button that has only an icon. A failure of `onClick` is reported. */
+/** `label` is the accessible name, which must contain any visible text. A failure of `onClick` is reported. */
 export function Button({ icon, label, onClick, children, ...rest }: ButtonProps) {
   return (
     <button
@@ -144,7 +144,7 @@ export function CopyButton({ text, children = t("copy"), ...rest }: Omit<ButtonP
     confirm();
   }
   return (
-    <Button onClick={copy} {...rest}>
+    <Button onClick={copy} {...rest} aria-label={copied ? undefined : rest["aria-label"]}>
       {copied ? t("copied") : children}
     </Button>
   );

@@ -103,6 +103,7 @@ function Card({ painting, n, of }: { painting: Painting; n: number; of: Source }
   const index = frameOf(painting),
     reason = isInRange(time) ? problem : "outside",
     isShown = inspected.value === image;
+  const badge = index === null ? null : reason ? t(`keyframe_${reason}`) : timecode(index, of.rate);
   const compare = () => (inspect(isShown ? null : image, index!), showBothSides());
   function nudge(by: number) {
     const to = findFreeFrame(painting, index!, by);
@@ -118,14 +119,14 @@ function Card({ painting, n, of }: { painting: Painting; n: number; of: Source }
     >
       <Button
         class="overlay"
-        label={t("keyframe_compare", { n })}
+        label={t("keyframe_compare", { n }) + (badge ? `: ${badge}` : "")}
         aria-pressed={isShown}
         disabled={index === null}
         onClick={compare}
       >
         <Thumbnail of={of} frame={index ?? 0} />
         <img class="thumbnail" src={url} alt="" loading="lazy" draggable={false} />
-        {index !== null && <span class="badge">{reason ? t(`keyframe_${reason}`) : timecode(index, of.rate)}</span>}
+        {badge && <span class="badge">{badge}</span>}
       </Button>
       <Button
         class="remove"
