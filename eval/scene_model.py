@@ -29,15 +29,16 @@ from scene.labels import allowed_classes, list_photographs
 from scenivid.machine.openvino_import import has_bf16
 from scenivid.perception.matte import parser_input_size
 from scenivid.perception.people_parser import people_parser
-from scenivid.perception.scene_encoder import load_encoder
 from scenivid.perception.scene_model import (
     WEIGHTS,
     SceneClass,
     SceneModel,
     from_parser,
+    load_scene_model,
     network_size,
-    scene_model,
 )
+from scenivid.weights.catalogue import DINO
+from scenivid.weights.download import fetch_published
 
 _REGIONS = Path(__file__).with_name("scene_regions.toml")
 _COLOURS = np.array([(0, 0, 0), (255, 140, 120), (255, 255, 0), (0, 80, 255), (0, 255, 0), (255, 0, 255)])
@@ -70,7 +71,7 @@ _SETS: dict[str, tuple[str, Change | None]] = {
 
 def load_labellers(decoder: Path, allow_bf16: bool) -> dict[str, Labeller]:
     """Both models, each at the size at which it sees a whole frame."""
-    scene, parser = scene_model(load_encoder(download=True), allow_bf16, decoder), people_parser(allow_bf16)
+    scene, parser = load_scene_model(fetch_published(DINO), allow_bf16, decoder), people_parser(allow_bf16)
     return {
         "scene model": lambda rgb: _label(scene, rgb, network_size(*rgb.shape[:2])),
         "parser": lambda rgb: _label(
@@ -129,10 +130,10 @@ def report_stills(labellers: dict[str, Labeller], data: Path, out: Path | None) 
 
 def report_speed(decoder: Path) -> None:
     """Print the median processor time of a call for a 9:16 frame."""
-    rng, encoder = np.random.default_rng(0), load_encoder(download=True)
+    rng, encoder = np.random.default_rng(0), fetch_published(DINO)
     for allow_bf16 in (True, False) if has_bf16() else (False,):
         models: dict[str, tuple[SceneModel, tuple[int, int]]] = {
-            "scene model": (scene_model(encoder, allow_bf16, decoder), network_size(960, 540)),
+            "scene model": (load_scene_model(encoder, allow_bf16, decoder), network_size(960, 540)),
             "parser": (people_parser(allow_bf16), parser_input_size(960, 540)),
         }
         for name, (model, size) in models.items():

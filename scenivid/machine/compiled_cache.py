@@ -88,6 +88,14 @@ def file_checksum(file: Path | str) -> int:
     return zlib.crc32(path.read_bytes()) if path.is_file() else Path(sys.executable).stat().st_mtime_ns
 
 
+def file_stamp(file: Path) -> object:
+    """Identify a large file without reading it. None if it is missing, which its reader then reports."""
+    with suppress(OSError):
+        status = file.stat()
+        return str(file.resolve()), status.st_size, status.st_mtime_ns
+    return None
+
+
 def _user_folders(kind: str) -> tuple[Path, ...]:
     try:
         return (cache_dir() / "compiled" / kind,)

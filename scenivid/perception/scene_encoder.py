@@ -16,6 +16,8 @@ from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.weights.catalogue import DINO
 from scenivid.weights.download import load_published
 
+ZERO_POINT = 128
+"""The level of a quantized weight that means 0."""
 _Reader = Callable[[str], Image]
 _AFTER_NORMS = {
     "query": ("norm1", "attention.attention.query"),
@@ -41,15 +43,22 @@ def load_encoder(download: bool = False, weights: Path | None = None) -> dict[st
     Raises:
         CheckpointError: the weights can't be obtained, or are damaged or another network's.
     """
-    return load_published(DINO, _read, download, weights)[1]
+    return load_published(DINO, read_encoder, download, weights)[1]
 
 
-def _read(path: Path) -> dict[str, Image]:
+def read_encoder(path: Path, is_quantized: bool = False) -> dict[str, Image]:
+    """The arrays of a file in Hugging Face's format. Raises like `load_encoder`.
+
+    Args:
+        is_quantized: a linear layer's `NAME.weight` is uint8, around `ZERO_POINT` and in units of
+            `NAME.scale`, which is a quarter of the size.
+    """
     try:
         with safe_open(path, "numpy") as file:
             arrays = _read_embeddings(file.get_tensor)
             for block in range(TAPS[-1]):
-                arrays |= _read_block(file.get_tensor, block)
+                layers = _read_block(file.get_tensor, block)
+                arrays |= _quantize(layers) if is_quantized else layers
     except (OSError, SafetensorError) as exc:
         raise CheckpointError(
             f"Can't read DINOv2-small from {path}: delete it, and run `scenivid weights fetch {DINO.name}`"
@@ -85,4 +94,15 @@ def _read_block(read: _Reader, block: int) -> dict[str, Image]:
         weight, bias = read_layer(layer)
         arrays[f"block{block}_{name}.weight"] = weight * gain[:, None]
         arrays[f"block{block}_{name}.bias"] = bias * gain
+    return arrays
+
+
+def _quantize(layers: dict[str, Image]) -> dict[str, Image]:
+    """Round the weights to 8 bits, with a scale for each output channel."""
+    arrays = dict(layers)
+    for name in [name for name in layers if name.endswith(".weight")]:
+        largest = np.abs(layers[name]).max(1, keepdims=True)
+        scale = np.maximum(largest / (ZERO_POINT - 1), np.finfo(np.float32).tiny)
+        arrays[name] = (np.rint(layers[name] / scale) + ZERO_POINT).astype(np.uint8)
+        arrays[name.replace(".weight", ".scale")] = scale
     return arrays

@@ -10,17 +10,35 @@ import numpy as np
 
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings, has_bf16, import_openvino
+from scenivid.perception.scene_encoder import ZERO_POINT
 from scenivid.perception.scene_layers import CELLS, EPSILON, HEAD_WIDTH, PATCH, SceneOperations
 from scenivid.perception.segmenter import Graph, Image, require_openvino
 
+Layers = Callable[[SceneOperations, Any], Any]
 _SPATIAL_AXES = np.array([2, 3])
+_QUANTIZED_GROUP = 128
+"""Before 8-bit weights, OpenVINO may round the activations to 8 bits too, with a scale for this many."""
 
 
-class CompiledScene:
-    """Runs `layers` on the CPU. Deterministic, one thread per call; calls may be concurrent.
+class SceneRequest:
+    """Runs a compiled model on the CPU. Deterministic, one thread per call; calls may be concurrent.
 
-    One compiled model serves inputs of all sizes, because each would hold its own copy of the weights. It
-    isn't cached on disk, where it would displace the other models.
+    One compiled model serves inputs of all sizes, because each would hold its own copy of the weights.
+    """
+
+    def __init__(self, compiled: Any) -> None:
+        self._request = compiled.create_infer_request()
+        self._lock = threading.Lock()
+
+    def __call__(self, rgb: Image) -> Image:
+        """Apply the layers to sRGB in 0..1, [h, w, 3] with multiples of `PATCH`."""
+        planes = as_planes(rgb)
+        with self._lock:
+            return np.asarray(self._request.infer([planes[None]])[0][0])
+
+
+class CompiledScene(SceneRequest):
+    """Compiles `layers` with these arrays, without the cache.
 
     Args:
         layers: `scene_layers.classify`, or `encode` for the features.
@@ -30,22 +48,23 @@ class CompiledScene:
         DependencyError: OpenVINO isn't installed or doesn't load.
     """
 
-    def __init__(
-        self, layers: Callable[[SceneOperations, Any], Any], arrays: Mapping[str, Image], allow_bf16: bool
-    ) -> None:
-        require_openvino("The scene model")
-        openvino = import_openvino()
-        rgb = openvino.opset13.parameter([1, 3, -1, -1], np.float32)
-        model = openvino.Model([layers(SceneGraph(arrays), rgb)], [rgb], "scene")
-        settings = cpu_settings(bf16=allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
-        self._request = core().compile_model(model, "CPU", settings).create_infer_request()
-        self._lock = threading.Lock()
+    def __init__(self, layers: Layers, arrays: Mapping[str, Image], allow_bf16: bool) -> None:
+        settings = compiler_settings(allow_bf16)
+        super().__init__(core().compile_model(build_graph(layers, arrays), "CPU", settings))
 
-    def __call__(self, rgb: Image) -> Image:
-        """Apply the layers to sRGB in 0..1, [h, w, 3] with multiples of `PATCH`."""
-        planes = as_planes(rgb)
-        with self._lock:
-            return np.asarray(self._request.infer([planes[None]])[0][0])
+
+def compiler_settings(allow_bf16: bool) -> dict[str, Any]:
+    """The configuration of OpenVINO. Raises like `CompiledScene`."""
+    require_openvino("The scene model")
+    settings = cpu_settings(bf16=allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
+    return settings | {"DYNAMIC_QUANTIZATION_GROUP_SIZE": _QUANTIZED_GROUP}
+
+
+def build_graph(layers: Layers, arrays: Mapping[str, Image]) -> Any:
+    """The `openvino.Model` of `layers`, for any height and width."""
+    openvino = import_openvino()
+    rgb = openvino.opset13.parameter([1, 3, -1, -1], np.float32)
+    return openvino.Model([layers(SceneGraph(arrays), rgb)], [rgb], "scene")
 
 
 def as_planes(rgb: Image) -> Image:
@@ -78,7 +97,7 @@ class SceneGraph(Graph):
         return self._op.reshape(flat, self._op.shape_of(like), special_zero=False)
 
     def linear(self, name: str, tokens: Any) -> Any:
-        product = self._op.matmul(tokens, self.constant(f"{name}.weight"), False, True)
+        product = self._op.matmul(tokens, self._weight(name), False, True)
         return product + self.constant(f"{name}.bias")
 
     def normalize(self, tokens: Any) -> Any:
@@ -99,3 +118,12 @@ class SceneGraph(Graph):
 
     def softmax(self, logits: Any) -> Any:
         return self._op.softmax(logits, 1)
+
+    def _weight(self, name: str) -> Any:
+        """That of a linear layer. OpenVINO recognizes this form of an 8-bit weight, and keeps it small."""
+        weight = self.constant(f"{name}.weight")
+        if f"{name}.scale" not in self._arrays:
+            return weight
+        zero = self._op.constant(np.full_like(self._arrays[f"{name}.scale"], ZERO_POINT, np.uint8))
+        levels = self._op.convert(weight, np.float32) - self._op.convert(zero, np.float32)
+        return levels * self.constant(f"{name}.scale")

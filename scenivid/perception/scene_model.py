@@ -6,12 +6,15 @@ import math
 from collections.abc import Callable, Mapping
 from enum import IntEnum
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from scenivid.perception import people_parser
-from scenivid.perception.scene_graph import CompiledScene
+from scenivid.machine.compiled_cache import file_stamp
+from scenivid.machine.compiled_models import compile_cached
+from scenivid.perception import people_parser, scene_encoder, scene_graph, scene_layers, segmenter
+from scenivid.perception.scene_encoder import read_encoder
+from scenivid.perception.scene_graph import CompiledScene, SceneRequest, build_graph, compiler_settings
 from scenivid.perception.scene_layers import PATCH, classify
 from scenivid.perception.segmenter import Image, read_weights
 
@@ -76,6 +79,25 @@ def scene_model(
         CheckpointError: the decoder's weights are missing or damaged.
     """
     return CompiledScene(classify, {**encoder, **read_weights(decoder)}, allow_bf16)
+
+
+def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WEIGHTS) -> SceneModel:
+    """The model of a run on the CPU: with 8-bit weights, and from the cache of compiled models if possible.
+
+    Args:
+        encoder: the file of DINOv2-small, which is read only if the cache has no entry for it.
+
+    Raises:
+        DependencyError: OpenVINO isn't installed or doesn't load.
+        CheckpointError: some weights are missing or damaged.
+    """
+
+    def build() -> Any:
+        return build_graph(classify, read_encoder(encoder, is_quantized=True) | read_weights(decoder))
+
+    modules = scene_encoder, scene_graph, scene_layers, segmenter
+    files = [decoder, Path(__file__), *(Path(str(module.__file__)) for module in modules)]
+    return SceneRequest(compile_cached(build, compiler_settings(allow_bf16), files, file_stamp(encoder)))
 
 
 def cuda_scene_model(

@@ -18,6 +18,7 @@ from scenivid.perception.scene_model import (
     WEIGHTS,
     SceneClass,
     cuda_scene_model,
+    load_scene_model,
     network_size,
     scene_model,
 )
@@ -99,6 +100,27 @@ def test_a_result_depends_on_no_other_call(model):
     with ThreadPoolExecutor(3) as pool:
         for result, expected in zip(pool.map(model, images), alone, strict=True):
             np.testing.assert_array_equal(result, expected)
+
+
+def test_8_bit_weights_give_nearly_the_same_probabilities(model, published, decoder, tmp_path):
+    save_file(published, tmp_path / "model.safetensors")
+    quantized, rgb = load_scene_model(tmp_path / "model.safetensors", decoder=decoder), image(7, 4)
+    # Rounding errs by about 1 % in each layer, whereas a wrong scale or zero point ruins the features.
+    assert np.abs(quantized(rgb) - model(rgb)).mean() < 0.01
+    assert np.abs(model(1 - rgb) - model(rgb)).mean() > 0.05
+
+
+def test_the_encoder_is_read_again_only_after_it_has_changed(published, decoder, tmp_path, monkeypatch):
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
+    path, rgb = tmp_path / "model.safetensors", image(3, 4)
+    save_file(published, path)
+    first = load_scene_model(path, decoder=decoder)(rgb)
+    with monkeypatch.context() as patch:
+        patch.delattr("scenivid.perception.scene_model.read_encoder")
+        np.testing.assert_array_equal(load_scene_model(path, decoder=decoder)(rgb), first)
+    path.write_bytes(b"damaged")
+    with pytest.raises(CheckpointError, match="scenivid weights fetch dino"):
+        load_scene_model(path, decoder=decoder)
 
 
 def test_the_built_in_decoder_takes_the_features_of_dinov2_small():
