@@ -43,7 +43,6 @@ class FaceRig:
             scene.displayed,
             scene.matte,
             scene.motion,
-            scene.handover,
         )
         self._layer(replace(scene, cast=Cast(self.people, choices, has_paints=True, labels=self.labels)))
 

@@ -14,6 +14,8 @@ from scenivid.engine.style_source import find_model_source
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.perception import overlays, people_parser
+from scenivid.perception.scene_loader import open_cuda_scene_model, open_scene_model
+from scenivid.perception.scene_model import SceneModel
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
@@ -35,6 +37,7 @@ from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
 from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.interface import UpscalingStylizer
+from scenivid.weights.extras import DINO
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
@@ -127,6 +130,7 @@ def analysis_stages(
                 parser=people_parser.cuda_parser(request.device) if _is_on_cuda(request, plan) else None,
                 is_painted=bool(persons and persons.mixer),
                 marks_faces=plan.layered and plan.effects.faces > 0,
+                scene_model=open_scene(request, plan, persons.tracker.models) if persons else None,
             )
         )
     if reader:
@@ -152,7 +156,6 @@ def persons_stage(
         return None
     from scenivid.anime.paints.painting import PaintMixer
     from scenivid.anime.survey import Survey
-    from scenivid.perception.bodies import BodyFinder
     from scenivid.perception.faces.colours import colour_estimator
     from scenivid.perception.labels.labeller import Labeller
     from scenivid.perception.people_tracker import PeopleTracker
@@ -161,12 +164,11 @@ def persons_stage(
     automatic = request.settings.auto_exposure == "on"
     has_paints = plan.layered and (automatic or faces)
     survey = survey or Survey()
-    bodies = BodyFinder(models) if models.has_bodies and has_paints else None
     return FollowPersons(
         backend,
         PeopleTracker(models, host_parser(request, plan), survey.roster, examines_hats=not survey.portraits),
         mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
-        labeller=Labeller(bodies, models if models.has_hands else None),
+        labeller=Labeller(models if models.has_hands else None),
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
@@ -215,6 +217,19 @@ def composite_stage(
 def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
     """The people parser with which a run looks at heads."""
     return people_parser.people_parser(_parses_in_bf16(request, plan))
+
+
+def host_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
+    """The scene model on the CPU; None if its encoder is missing."""
+    encoder = models.files.get(DINO.name)
+    return encoder and open_scene_model(encoder, _parses_in_bf16(request, plan))
+
+
+def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
+    """The same on the device of the run."""
+    if _is_on_cuda(request, plan) and DINO.name in models.files:
+        return open_cuda_scene_model(models.files[DINO.name], str(request.device))
+    return host_scene(request, plan, models)
 
 
 def _content_reader(request: Request, plan: Plan) -> ContentReader:

@@ -23,9 +23,10 @@ from torch import Tensor
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.similarity import dino, perceptual
-from scenivid.weights.catalogue import CLIP, DINO, INCEPTION
+from scenivid.weights.catalogue import CLIP, INCEPTION
 from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.entry import PublishedWeights
+from scenivid.weights.extras import DINO
 from scenivid.weights.torch_file import open_script
 
 _log = logging.getLogger(__name__)

@@ -8,7 +8,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.resampling import resize_linear
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, HAIR, OBJECT, SKIN
+from scenivid.perception.scene_map import SceneMap
+from scenivid.perception.scene_model import SceneClass
 from scenivid.perception.segmenter_network import STRIDE
 
 _INPUT_AREA = 512 * 288
@@ -37,6 +40,16 @@ class Matte:
     """The parser's faces, including those that no detector finds. None unless faces are redrawn."""
     overlays: Plane | None = None
     """Captions and logos, which no measurement may count; below 0.5 if doubtful. None if none is known."""
+    scene: SceneMap | None = None
+    """What has corrected these masks. None without the scene model, and until a shot has a subject."""
+
+    @property
+    def animals(self) -> Plane:
+        """The subjects that the scene model takes for animals."""
+        if self.scene is None:
+            return np.zeros_like(self.subjects)
+        animals = resize_linear(self.scene.classes[SceneClass.ANIMAL], self.size)
+        return np.asarray(np.minimum(self.subjects - self.people, 2 * animals).clip(0))
 
     @property
     def clothes(self) -> Plane:

@@ -1,11 +1,10 @@
-"""The pretrained models of faces and bodies, run with OpenVINO.
+"""The pretrained models of faces and hands, run with OpenVINO.
 
 BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 2019) and the iris model
 (Ablavatski et al. 2020) place landmarks. Two more are used where they are installed. Face Landmarker follows
 closed lids, closed lips and lopsided mouths more closely. YuNet (Wu et al. 2023) searches a whole frame in
-one call, and also finds small faces and profiles. BlazePose (Bazarevsky et al. 2020) and MediaPipe's selfie
-segmenter outline bodies, MediaPipe Hands (Zhang et al. 2020) finds palms and places their landmarks, and
-Intel's face-reidentification-retail-0095 embeds faces. They are optional too.
+one call, and also finds small faces and profiles. MediaPipe Hands (Zhang et al. 2020) finds palms and places
+their landmarks, and Intel's face-reidentification-retail-0095 embeds faces. They are optional too.
 Every image here is float32 RGB in 0..1, and every position is a fraction of its width and height.
 """
 
@@ -16,11 +15,10 @@ import threading
 import zipfile
 from collections.abc import Mapping
 from contextlib import ExitStack
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -33,7 +31,6 @@ Array = NDArray[Any]
 FACE_SIDE = 192
 MESH_SIDE = 192
 EYE_SIDE = 64
-BODY_SIDE = 256
 EMBEDDING_SIDE = 128
 PALM_SIDE = 192
 HAND_SIDE = 224
@@ -47,11 +44,9 @@ YUNET_MULTIPLE = 32
 _YUNET_STRIDES = (8, 16, 32)
 _LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
 """Face Landmarker's mesh model in its archive."""
-_POSE = "pose_landmark_full"
-_SELFIE = "selfie_segmentation"
 _PALM = "palm_detection_full"
 _HAND = "hand_landmark_full"
-_KEPT_NETWORKS = 10
+_KEPT_NETWORKS = 9
 """Compiled networks that outlast a run. These are those of one run, since each frame shape adds a YuNet."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
 """Centres of BlazeFace's anchors."""
@@ -77,7 +72,6 @@ class PeopleModels:
         }
         """The path of each model that is installed."""
         self.has_yunet = "yunet" in self.files
-        self.has_bodies = _POSE in self.files and _SELFIE in self.files
         self.has_hands = _PALM in self.files and _HAND in self.files
         self.has_embedding = EMBEDDING_GRAPH.name in self.files and EMBEDDING_WEIGHTS.name in self.files
         self.mesh_side = _LANDMARKER_SIDE if "face-landmarker" in self.files else MESH_SIDE
@@ -141,12 +135,6 @@ class PeopleModels:
         (embedding,) = self._run(EMBEDDING_GRAPH.name, image.transpose(2, 0, 1)[::-1] * 255)
         return embedding.ravel()
 
-    def pose(self, image: Array) -> tuple[Array, float, Array]:
-        """The landmarks of the upright body in a square image, [39, 2], its score, and its mask, [h, w]."""
-        points, score, logits, *_ = self._run(_POSE, image)
-        mask = _sigmoid(logits.reshape(BODY_SIDE, BODY_SIDE))
-        return points.reshape(-1, 5)[:, :2] / BODY_SIDE, float(score.ravel()[0]), mask
-
     def palms(self, image: Array, threshold: float) -> tuple[Array, Array]:
         """Detections in a square image before non-maximum suppression: points, [n, 7, 2], and scores, [n].
 
@@ -161,17 +149,6 @@ class PeopleModels:
         """The landmarks of the upright hand in a square image, [21, 3], and the score that it is one."""
         points, score, *_ = self._run(_HAND, image)
         return points.reshape(-1, 3) / (1, 1, _HAND_DEPTH_SCALE) / HAND_SIDE, float(score.ravel()[0])
-
-    def selfie(self, image: Array) -> Array:
-        """The mask of the people in a square image, [h, w]."""
-        with self._locks[_SELFIE]:
-            self._selfie_network.setInput(cv2.dnn.blobFromImage(image))
-            return np.array(self._selfie_network.forward()).reshape(BODY_SIDE, BODY_SIDE)
-
-    @cached_property
-    def _selfie_network(self) -> cv2.dnn.Net:
-        """OpenVINO lacks one of its operators."""
-        return cv2.dnn.readNetFromTFLite(np.fromfile(self.files[_SELFIE], np.uint8))
 
     def _run_blazeface(self, image: Array, threshold: float) -> tuple[Array, Array, Array]:
         """Each detection's box and points relative to its anchor, that anchor, and its score."""

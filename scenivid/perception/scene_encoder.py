@@ -13,8 +13,8 @@ from scenivid.errors import CheckpointError
 from scenivid.perception.scene_layers import TAPS
 from scenivid.perception.segmenter import Image
 from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
-from scenivid.weights.catalogue import DINO
 from scenivid.weights.download import load_published
+from scenivid.weights.extras import DINO
 
 ZERO_POINT = 128
 """The level of a quantized weight that means 0."""

@@ -14,8 +14,8 @@ from scenivid.machine.lazy import optional_import
 from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.similarity.boxes import pool_boxes
 from scenivid.similarity.perceptual import unit_distance
-from scenivid.weights.catalogue import DINO
 from scenivid.weights.download import load_published
+from scenivid.weights.extras import DINO
 from scenivid.weights.torch_file import read_state
 
 PATCH = 14

@@ -26,7 +26,7 @@ from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
-from scenivid.engine.stage_list import host_parser
+from scenivid.engine.stage_list import host_parser, host_scene
 from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -157,7 +157,8 @@ class LeadIn:
         request = self._request(source, settings)
         if (models := face_models([], allow_face_models(request.settings), daily=True)) is None:
             return Survey()
-        parser = host_parser(request, plan_on_host(request))
+        plan = plan_on_host(request)
+        parser = host_parser(request, plan)
         key = (
             source.path,
             stat_digest(source.path),
@@ -173,7 +174,8 @@ class LeadIn:
                 return Survey()
             self.close()
             self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
-            self._surveyors[key] = Surveyor(reader, request.settings, models, parser)
+            scene = host_scene(request, plan, models)
+            self._surveyors[key] = Surveyor(reader, request.settings, models, parser, scene)
         surveyor = self._surveyors[key]
         return surveyor.survey if deadline is None else surveyor.advance(deadline)
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from scenivid.errors import ConfigError
 from scenivid.weights.entry import PublishedWeights
-from scenivid.weights.extras import FACE_EMBEDDING, FACE_LANDMARKER, YUNET
+from scenivid.weights.extras import DINO, FACE_EMBEDDING, FACE_LANDMARKER, YUNET
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
@@ -63,15 +63,6 @@ CLIP = PublishedWeights(
     # The source is its model-card.md. OpenAI hasn't said whether the code's MIT licence covers the weights.
     "MIT (OpenAI), and a card that puts every deployed use, commercial or not, out of scope",
     "CLIP ViT-B/32: semantic loss for fine-tuning, temporal consistency metric",
-)
-DINO = PublishedWeights(
-    "dino",
-    "https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors",
-    "dinov2-small.safetensors",
-    "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
-    licence="Apache-2.0 (Meta)",
-    commercial=True,
-    about="DINOv2-small: semantic loss for fine-tuning, pair selection, temporal consistency metric",
 )
 INCEPTION = PublishedWeights(
     "inception",

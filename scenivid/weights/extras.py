@@ -53,4 +53,13 @@ EMBEDDING_WEIGHTS = replace(
 )
 FACE_EMBEDDING = (EMBEDDING_GRAPH, EMBEDDING_WEIGHTS)
 """OpenVINO stores a model as two files."""
-EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET, *FACE_EMBEDDING)}
+DINO = PublishedWeights(
+    "dino",
+    "https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors",
+    "dinov2-small.safetensors",
+    "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
+    licence="Apache-2.0 (Meta)",
+    commercial=True,
+    about="DINOv2-small: the scene model of `anime`; also for fine-tuning, pair selection and a metric",
+)
+EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET, *FACE_EMBEDDING, DINO)}

@@ -122,19 +122,13 @@ FACES = Wheel(
         ),
     },
     licence="Apache-2.0, Google",
-    about="the face and body models with which people are drawn as anime characters",
+    about="the face and scene models with which people are drawn as anime characters",
     commercial=True,
     tags="cp312-cp312-manylinux_2_28_x86_64",
     sha256="956eb1ebc275c629e61b085b2cab89c3a5b9e93bad1bb107348d98dafb5a4bb5",
-    megabytes=43,
+    megabytes=131,
     extras=tuple(EXTRAS),
     optional={
-        "mediapipe/modules/pose_landmark/pose_landmark_full.tflite": (
-            "e9a5c5cb17f736fafd4c2ec1da3b3d331d6edbe8a0d32395855aeb2cdfd64b9f"
-        ),
-        "mediapipe/modules/selfie_segmentation/selfie_segmentation.tflite": (
-            "9ee168ec7c8f2a16c56fe8e1cfbc514974cbbb7e434051b455635f1bd1462f5c"
-        ),
         "mediapipe/modules/palm_detection/palm_detection_full.tflite": (
             "1b14e9422c6ad006cde6581a46c8b90dd573c07ab7f3934b5589e7cea3f89a54"
         ),
@@ -234,7 +228,10 @@ def is_intact(wheel: Wheel) -> bool:
 
 
 def _matches(path: Path, digest: str) -> bool:
-    return path.is_file() and hashlib.sha256(path.read_bytes()).hexdigest() == digest
+    if not path.is_file():
+        return False
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest() == digest
 
 
 def _find_archive(folder: Path) -> Path | None:

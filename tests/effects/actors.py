@@ -122,7 +122,6 @@ class Actor:
 class Studio:
     """Films actors, and takes the place of the models."""
 
-    has_bodies = False
     has_embedding = False
     has_hands = False
     mesh_side = 256

@@ -9,9 +9,7 @@ import pytest
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.perception import people
-from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.detection import FaceDetection, detect_eyes, search_frame
-from scenivid.perception.person import HeadPlace
 
 
 def blazeface(image):
@@ -87,32 +85,3 @@ def test_the_precise_mesh_is_face_landmarker_where_it_is_installed(monkeypatch, 
     )
     mesh, presence = models.mesh(np.zeros((models.mesh_side, models.mesh_side, 3), np.float32))
     assert mesh.shape == (points, 3) and (mesh == 0.5).all() and presence == 7
-
-
-def outline(monkeypatch, score=1.0, logit=9.0):
-    """The mask of a frame in which the pose model finds a body that lies to the right of its head."""
-    crops = []
-
-    def pose(image):
-        crops.append(image[0, ..., 0])
-        points = np.full((39, 5), -99.0)
-        points[[33, 34], :2] = [(140, 47), (100, 47)] if len(crops) == 1 else [(128, 128), (128, 28)]
-        return points, np.array([score]), logit * (2 * np.float32(image[..., 0] > 0.5) - 1)
-
-    models = load(monkeypatch, ["pose_landmark_full"], pose_landmark_full=pose)
-    source = frame_with_spot((256, 512), 200, 100)
-    source.luma[96:104, 200:260] = 1
-    head = HeadPlace(np.array([200 / 512, 100 / 256]), 256 / 24 / np.array([512, 256]))
-    body = BodyFinder(models).find(source, head, (128, 256))
-    return body and body.mask, crops
-
-
-def test_the_pose_model_sees_a_lying_body_upright_and_its_mask_returns_to_the_frame(monkeypatch):
-    mask, crops = outline(monkeypatch)
-    assert crops[1][220, 128] > 0.9 and crops[1][30, 128] < 0.1
-    assert mask[50, 98:128].min() > 0.9 and mask[58:].max() < 0.1
-
-
-@pytest.mark.parametrize("answer", [{"score": 0.5}, {"logit": -9.0}], ids=["unsure", "somebody else"])
-def test_an_outline_counts_only_if_it_is_sure_and_includes_the_head(monkeypatch, answer):
-    assert outline(monkeypatch, **answer)[0] is None

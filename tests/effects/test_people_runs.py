@@ -13,15 +13,11 @@ from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_an
 from scenivid import frames
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.keyframes.faces.capture import to_canvas
-from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser as parts
-from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.accessory_model import classify_accessories
 from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.eye_places import find_eyes
 from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
-from scenivid.perception.people import PeopleModels
-from scenivid.perception.person import HeadPlace
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
@@ -67,15 +63,6 @@ def test_the_built_in_models_find_the_eyes_and_tell_who_wears_glasses():
             eyes.probabilities.min() > 0.5 and np.abs(eyes.places.centres - [(-0.5, 0), (0.5, 0)]).max() < 0.2
         )
         assert (classify_accessories(head, Cover.find(head))[1] > 0.5) == glasses
-
-
-@pytest.mark.skipif(not wheel.find_optional(wheel.FACES), reason="needs the models of bodies")
-def test_both_models_of_bodies_tell_a_portrait_from_a_wall():
-    finder = BodyFinder(PeopleModels(core(), wheel.FACES.folder, wheel.find_optional(wheel.FACES)))
-    source = to_canvas(np.pad(PORTRAITS[:, :320], ((80, 0), (0, 240), (0, 0)), constant_values=200))
-    head = HeadPlace(np.array([160 / 560, 250 / 400]), 75 / np.array([560, 400]))
-    for mask in finder.find(source, head, (40, 56)).mask, finder.segment(source, (40, 56)):
-        assert mask[20:30, 13:19].min() > 0.9 and mask[:25, 42:].max() < 0.1
 
 
 def test_without_the_face_models_a_run_succeeds_with_one_note(pan, tmp_path):

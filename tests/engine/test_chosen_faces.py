@@ -111,7 +111,7 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
         return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
     monkeypatch.setattr(PeopleTracker, "track", track)
-    models = SimpleNamespace(has_bodies=False, has_embedding=False, has_hands=False)
+    models = SimpleNamespace(files={}, has_embedding=False, has_hands=False)
     for module in "build", "people.face_paths":
         monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_, **__: models)
     monkeypatch.setattr(

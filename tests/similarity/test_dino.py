@@ -14,7 +14,7 @@ from scenivid.evaluation import networks
 from scenivid.similarity.dino import load_dino
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
-from scenivid.weights.catalogue import DINO
+from scenivid.weights.extras import DINO
 
 pytest.importorskip("timm")
 CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "training" / "learn" / "example.mp4"

@@ -19,24 +19,23 @@ from scenivid.anime.faces.cast import Role
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
-from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import ellipse
 from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
-from scenivid.perception.bodies import Body
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import COARSE_GRID, Head
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.visibility import Visibility
-from scenivid.perception.labels.labeller import Labeller, _find_surroundings
-from scenivid.perception.matte import Matte
-from scenivid.perception.people_parser import BACKGROUND, FACE, MOUTH, SKIN
-from scenivid.perception.person import HeadPlace, Person, assign_heads
+from scenivid.perception.matte import Matte, matte_planes
+from scenivid.perception.people_parser import BACKGROUND, CLOTHES, HAIR, MOUTH, SKIN
+from scenivid.perception.person import HeadPlace, assign_heads
+from scenivid.perception.scene_map import SceneMap
+from scenivid.perception.scene_model import SceneClass, from_parser
 from scenivid.pixels import Clip
 from scenivid.stages.batches import Batch
 from scenivid.stages.frame import Frame
@@ -81,10 +80,11 @@ class Shot:
     def __init__(self, margin=1.0, automatic=True, **options):
         self.margin, self.number = margin, 0
         self.visibility = REDRAWN
+        self.knows_sofas = True
         self.role = 0 if "roles" in options else None
         backend = SimpleNamespace(upload=lambda images: images[0])
         mixer = PaintMixer(self.estimate, automatic)
-        self.stage = FollowPersons(backend, self, mixer, labeller=Labeller(self), **options)
+        self.stage = FollowPersons(backend, self, mixer, **options)
 
     def track(self, before, canvas, time_s, motion, matte, handover, overlays):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
@@ -105,13 +105,6 @@ class Shot:
 
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
-
-    def segment(self, source, size):
-        """Everybody, without the sofas."""
-        return self.masks[1] * (1 - self.sofas[::2, ::2])
-
-    def find(self, source, head, size):
-        return Body(self.segment(source, size), np.zeros((0, 2, 2)))
 
     def film(self, *figures, light=1.0, frames=1, **fields):
         self.figures = figures
@@ -134,9 +127,21 @@ class Shot:
         self.masks = np.float32([parts > 0, parts > 0, parts == 2, parts == 3])[:, ::2, ::2].copy()
         for _ in range(frames):
             clip = Clip(np.uint8(255 * self.rgb)[None], (Fraction(self.number, RATE_HZ),))
-            self.frame = self.stage(Frame(clip, self.number, mattes=(Matte(*self.masks),), **fields))
+            self.frame = self.stage(Frame(clip, self.number, mattes=(self.matte(),), **fields))
             self.number += 1
         return self
+
+    def matte(self):
+        """As the matte stage makes it, if the scene model takes the sofas for background."""
+        if not (self.knows_sofas and self.sofas.any()):
+            return Matte(*self.masks)
+        _, people, skin, hair = self.masks
+        parts = np.zeros((MOUTH + 1, *skin.shape), np.float32)
+        parts[[BACKGROUND, SKIN, HAIR, CLOTHES]] = 1 - people, skin, hair, people - skin - hair
+        classes = from_parser(parts)[:, ::2, ::2]
+        classes[:, self.sofas[::4, ::4] > 0] = np.eye(len(SceneClass))[:, :1]
+        scene = SceneMap(classes.copy(), np.ones_like(classes[0]))
+        return Matte(*matte_planes(scene.overrule(parts)), scene=scene)
 
     def draw(self, painted=True):
         """The latest frame as RGB, [H, W, 3], with a model that changes no colour."""
@@ -242,12 +247,6 @@ def test_a_profile_that_keeps_its_filmed_features_is_painted_from_the_first_fram
     assert shot.film(Figure()).frame.paints.skin.opacity.max() == 1
 
 
-def test_the_first_votes_follow_each_other_closely():
-    shot = Shot()
-    votes = [shot.film(Figure(), frames=RATE_HZ).stage.state().cast.labels.false_skin.votes for _ in range(3)]
-    assert votes[0] >= 5 and votes[2] - votes[1] <= 3
-
-
 def test_a_face_keeps_its_own_paint_beside_a_companion_whose_colour_fits_its_highlight():
     figures = Figure(140, 2, 0.8), Figure(180, 6, 1)
     highlight = np.ones((*SIZE, 1), np.float32)
@@ -261,22 +260,9 @@ def test_light_skin_in_dim_light_that_is_taken_for_a_medium_tone_is_not_painted_
     assert Shot(margin=1.3).film(figure).face() @ LUMA > skin_colour(6) @ LUMA
 
 
-def test_a_restored_stage_votes_in_the_same_frames(tmp_path):
-    figure = Figure(sofa=(0.3, 0.2, 0.1))
-    shot, restored = (Shot().film(figure, frames=3) for _ in range(2))
-    state = shot.stage.state()
-    save_states(state.cast.labels, tmp_path / "state")
-    restored.stage.restore(replace(state, cast=replace(state.cast, labels=load_states(tmp_path / "state"))))
-    states = [
-        vars(one.film(figure, frames=7).stage.state().cast.labels.false_skin) for one in (shot, restored)
-    ]
-    np.testing.assert_equal(*states)
-    assert states[0]["against"].max() > 2
-
-
-def test_without_the_models_of_bodies_the_matte_is_trusted():
+def test_without_the_scene_model_the_matte_is_trusted():
     shot = Shot()
-    shot.stage.labeller = Labeller()
+    shot.knows_sofas = False
     frame = shot.film(Figure(sofa=(0.3, 0.2, 0.1)), frames=2).frame
     assert frame.mattes[0].skin[70, 100] == 1 and frame.paints.skin.opacity.max() == 1
 
@@ -286,19 +272,6 @@ def test_a_sallow_hand_gets_the_hue_of_the_face():
     drawn = Shot().film(replace(figure, hand=figure.skin * (0.96, 1.01, 0.96))).draw()
     face, hand = (np.diff(drawn[y, LIT_X - 5]) for y in (FACE_Y, HAND_Y))
     assert np.abs(face - hand).max() < 0.01
-
-
-@pytest.mark.parametrize(("part", "stays"), [(SKIN, 1), (BACKGROUND, 0)])
-def test_the_crop_votes_against_a_table_below_a_chin(part, stays):
-    place = HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))
-    face = SimpleNamespace(matrix=np.array([[UNIT, 0, 160], [0, UNIT, 38.0]]))
-    parts = np.zeros((FACE + 1, 48, 48), np.float32)
-    parts[part] = 1
-    seen = SimpleNamespace(visibility=Visibility(Fader(True, 1.0)), track=FaceTrack(0, face), parts=parts)
-    people = SimpleNamespace(persons=[person := Person(0, place)], with_faces=[(person, seen)])
-    ones = np.ones((96, 160), np.float32)
-    matte = Matte(ones, ones, ones, 0 * ones)
-    assert _find_surroundings(matte, people, SIZE)[36, [80, 100]].tolist() == [1 - stays, 0]
 
 
 def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():

@@ -22,9 +22,9 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.faces.traits import is_clear_view
-from scenivid.perception.labels.labeller import Labels
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
+from scenivid.perception.scene_model import SceneClass
 from scenivid.pixels import Clip, StoredClip
 
 _INTERVAL_S = 0.4
@@ -92,11 +92,11 @@ class PaintState:
         paint_gain = persons[first].brightness / (self.persons[first].brightness + 1e-9)
         return replace(self, persons=persons, map=carried.relight(gain, paint_gain))
 
-    def erase_false_skin(self, labels: Labels, matte: Matte) -> PaintState:
+    def erase_false_skin(self, matte: Matte) -> PaintState:
         """The drawing remembers a matte for seconds, but no paint."""
-        if self.map is None or labels.false_skin is None:
+        if self.map is None or matte.scene is None:
             return self
-        return replace(self, map=self.map.erase_skin(labels.false_skin.rejected, matte.skin))
+        return replace(self, map=self.map.erase_skin(matte.scene.denied[SceneClass.SKIN], matte.skin))
 
 
 @dataclass(frozen=True, eq=False)

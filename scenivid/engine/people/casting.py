@@ -9,7 +9,7 @@ from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
-from scenivid.engine.stage_list import host_parser
+from scenivid.engine.stage_list import host_parser, host_scene
 from scenivid.perception.people import PeopleModels
 
 _BY_COLOURS = (
@@ -30,7 +30,8 @@ def cast_people(
     parser = host_parser(request, plan)
     survey = request.shot.survey or Survey()
     if request.reader is not None and can_survey(request.reader):
-        survey = Surveyor(request.reader, request.settings, models, parser).finish(request.job_folder)
+        scene = host_scene(request, plan, models)
+        survey = Surveyor(request.reader, request.settings, models, parser, scene).finish(request.job_folder)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
     if faces is not None:

@@ -30,6 +30,8 @@ from scenivid.perception.overlays import overlay_network
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.people_tracker import People, PeopleTracker
+from scenivid.perception.scene_map import SceneMap
+from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.overlays.tracking import track_overlays
@@ -59,11 +61,17 @@ class Surveyor:
     """A survey that can be interrupted. It reads its source once, and isn't thread-safe."""
 
     def __init__(
-        self, source: VideoReader, settings: StylizeSettings, models: PeopleModels, parser: Parser
+        self,
+        source: VideoReader,
+        settings: StylizeSettings,
+        models: PeopleModels,
+        parser: Parser,
+        scene_model: SceneModel | None = None,
     ) -> None:
         """`source` is one that `can_survey`, as in `read_frames`."""
         self._source = source
         self._settings = settings
+        self._scene_model = scene_model
         self._tracker = PeopleTracker(models, parser, most_faces=_MOST_FACES)
         frames = source.info.frames or 0
         count = min(max(frames // _SPACING, _LEAST_FRAMES), _MOST_FRAMES, ceil(frames / _LEAST_SPACING))
@@ -154,7 +162,9 @@ class Surveyor:
         if not people.persons:
             return []
         classes = self._tracker.parser(cv.merge(list(read_rgb(clip, size))))
-        parsed = replace(Matte(*matte_planes(classes)), overlays=overlays)
-        _, matte = Labeller().label(Labels(), people, canvas, parsed, None, Handover())
+        scene = self._scene_model and SceneMap.observe(self._scene_model, clip, classes.shape[1:])
+        planes = matte_planes(scene.overrule(classes) if scene else classes)
+        parsed = replace(Matte(*planes), overlays=overlays, scene=scene)
+        _, matte = Labeller().label(Labels(), people, canvas, parsed, None)
         assert matte is not None
         return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)

@@ -149,7 +149,8 @@ def weights_digest(style: str) -> str | None:
 
 
 def file_digest(path: Path) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()[:20]
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()[:20]
 
 
 def list_images(folder: Path) -> list[os.DirEntry[str]]:

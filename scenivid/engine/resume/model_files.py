@@ -9,6 +9,7 @@ from typing import Any
 from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
+from scenivid.weights.extras import DINO, FACE_EMBEDDING
 
 
 def identify_models(
@@ -57,12 +58,15 @@ def identify_models(
         packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
         allowed = allow_face_models(settings, first_models)
         files |= find_extras(FACES, allowed) | find_optional(FACES, allowed)
+    if DINO.name in files:
+        from scenivid.perception import scene_model
+
+        files["scene-model"] = scene_model.WEIGHTS
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 
 def allow_face_models(settings: StylizeSettings, first_models: Container[str] | None = None) -> set[str]:
     """The names of the optional face models that a run may use. `first_models` is as in `Request`."""
-    from scenivid.weights.extras import FACE_EMBEDDING
     from scenivid.weights.wheel import FACES
 
     names = {*FACES.extras, *(Path(name).stem for name in FACES.optional)}

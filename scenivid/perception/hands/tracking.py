@@ -1,6 +1,6 @@
 """Follows the hands that are near a head. Lengths are in head units, or in palms where that is said.
 
-Each hand starts from the previous frame's, from a detected palm, or from a wrist of the pose model.
+Each hand starts from the previous frame's, or from a detected palm.
 """
 
 from __future__ import annotations
@@ -30,8 +30,6 @@ _NEAR_PALM = 3.8
 """The same for the knuckles from which a hand starts."""
 _PALM_LENGTHS = (0.6, 4.0)
 """A usual palm is 1.4 long, and one that is held towards the camera is larger."""
-_SHORTEST_SEED = 1.2
-"""The pose model draws hands too small."""
 _PALM_SCORE = 0.4
 _PRESENCE = (0.3, 0.8)
 """The landmark model's score at which a hand is given up, and that at which it is taken up."""
@@ -82,11 +80,11 @@ class HandTracker:
                 hands.append(Hand(predicted, shown))
         return hands
 
-    def search(self, known: Sequence[Hand], wrists: Sequence[Array], detects: bool) -> list[Hand]:
-        """Add new hands. Each of `wrists` is a wrist and its knuckles, [2, 2]; `detects` adds palms."""
+    def search(self, known: Sequence[Hand]) -> list[Hand]:
+        """Add the hands whose palms are detected."""
         hands = list(known)
         tried: list[Array] = []
-        for wrist, knuckles in [*(self._detect_palms() if detects else ()), *wrists]:
+        for wrist, knuckles in self._detect_palms():
             unit = self._find_unit(knuckles[None], _NEAR_PALM)
             taken = [hand.points[KNUCKLES, :2].mean(0) for hand in hands if hand.shown.on]
             if not unit or len(hands) >= _MOST_HANDS or _is_beside(knuckles, taken, unit / 2):
@@ -95,7 +93,7 @@ class HandTracker:
                 continue
             tried.append(np.append(wrist, knuckles))
             up = knuckles - wrist
-            side = _SEED_SCALE * max(float(np.linalg.norm(up)), _SHORTEST_SEED * unit)
+            side = _SEED_SCALE * float(np.linalg.norm(up))
             hand, evidence = self._locate(View.square(knuckles, side, HAND_SIDE, _measure_roll(up)))
             if evidence:  # once more, as the next frame will see it
                 hand, evidence = self._locate(_frame_hand(hand.points))

@@ -109,17 +109,19 @@ def fuse_labels(
     hands: Sequence[Hand],
     skin: Array | None,
     hat: Array,
+    no_skin: Array | float = 0.0,
 ) -> LabelMap:
     """The map of one frame alone.
 
     Args:
         neighbours: the other faces that have landmarks.
-        skin: that of the whole frame's matte, after the body models have checked it, on the head grid.
-            None trusts the crop.
+        skin: that of the whole frame's matte, on the head grid. None trusts the crop.
         hat: the result of `Headwear`, on that grid.
+        no_skin: where the scene model denies skin, on that grid. It has no say within the face.
     """
     grid = head.grid
-    facial, bare = map(head.plane, (parser.FACE, parser.SKIN))
+    facial = head.plane(parser.FACE)
+    bare = head.plane(parser.SKIN) * (1 - no_skin)
     hair, facial_hair = map(head.plane, (parser.HAIR, parser.FACIAL_HAIR))
     skin = bare if skin is None else skin
     inner = grid.zone(head.face.outline, margin=_INNER_MARGIN) if has_mesh else np.zeros_like(bare)

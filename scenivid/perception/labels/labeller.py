@@ -1,4 +1,4 @@
-"""Fuses the heads' crops, the matte, the body models and the hands, once for each frame."""
+"""Fuses the heads' crops, the matte, the scene map and the hands, once for each frame."""
 
 from __future__ import annotations
 
@@ -13,20 +13,17 @@ from scenivid.imaging.geometry import Array, View, invert, sample_at, warp_affin
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.handover import Handover
-from scenivid.perception.bodies import BodyFinder
-from scenivid.perception.faces.head import Head, map_to_crop, parser_view, regrid
+from scenivid.perception.faces.head import Head, map_to_crop, regrid
 from scenivid.perception.faces.headwear import HEADWEAR_VIEW
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.hands.hand import Hand
 from scenivid.perception.hands.tracking import HandTracker
-from scenivid.perception.labels.false_skin import FalseSkin, take_vote
 from scenivid.perception.labels.label_map import Label, LabelMap, fuse_labels
-from scenivid.perception.labels.torsos import check_torsos, map_necks
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
-from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
+from scenivid.perception.people_parser import FACE, SKIN
 from scenivid.perception.people_tracker import People
+from scenivid.perception.scene_model import SceneClass
 
 _SEARCH_S = 0.15
 """Time between two searches for palms."""
@@ -34,8 +31,6 @@ _MOST_SEARCHED = 3
 """The largest faces near which hands are looked for, which bounds the time for a crowd."""
 _CERTAIN = (0.6, 0.95)
 """A ramp of a label's share. The matte's own borders stay, since they follow every frame."""
-_BACKGROUND_LEAD = (0.15, 0.35)
-"""A ramp of the background's probability minus the skin's. A neck in deep shadow is taken for clothes."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,18 +42,12 @@ class Labels:
     hands: tuple[Hand, ...] = ()
     unsearched_s: float = _SEARCH_S
     """Since the last search for palms."""
-    colours: Mapping[int, Array] = field(default_factory=dict)
-    """The filmed RGB of each person's face, by `Person.number`."""
-    false_skin: FalseSkin | None = None
-    """None without the models of bodies."""
 
 
 @dataclass(frozen=True, eq=False)
 class Labeller:
-    """Runs the models of bodies and of hands. It has no state."""
+    """Runs the models of hands. It has no state."""
 
-    bodies: BodyFinder | None = None
-    """None trusts the matte."""
     hand_models: PeopleModels | None = None
     """None finds hands only as skin in front of a face."""
 
@@ -69,71 +58,15 @@ class Labeller:
         source: Canvas,
         matte: Matte | None,
         motion: PlaneMotion | None,
-        handover: Handover,
     ) -> tuple[Labels, Matte | None]:
         """The labels after one more frame, which has square pixels, and its matte with them."""
         heads = {seen.track.number: people.head(seen.track.number, source) for _, seen in people.with_faces}
-        present = {one.number for one in people.persons}
-        colours = {number: one for number, one in before.colours.items() if number in present}
-        colours |= {
-            one.number: heads[seen.track.number].skin for one, seen in people.with_faces if seen.is_seen
-        }
-        labels = replace(before, colours=colours, false_skin=before.false_skin if colours else None)
-        wrists: Sequence[Array] = ()
-        if matte is not None and colours:
-            image = np.ascontiguousarray(source.read(size=matte.size).transpose(2, 0, 1))
-            if self.bodies is not None:
-                labels, wrists = self._vote(labels, people, source, image, matte, motion, handover)
-            skin = check_torsos(matte, people.persons, labels.colours.values(), image)
-            matte = replace(
-                matte, skin=skin * (1 - labels.false_skin.rejected) if labels.false_skin else skin
-            )
-        labels = self._track_hands(labels, people, heads, source, matte, motion, wrists)
+        labels = self._track_hands(before, people, heads, source, matte, motion)
         maps = {
             number: _update_map(before, labels.hands, people, number, head, matte, motion)
             for number, head in heads.items()
         }
         return replace(labels, maps=maps), matte and _paste_maps(matte, people, maps, source.size)
-
-    def _vote(
-        self,
-        labels: Labels,
-        people: People,
-        source: Canvas,
-        image: Plane,
-        matte: Matte,
-        motion: PlaneMotion | None,
-        handover: Handover,
-    ) -> tuple[Labels, Sequence[Array]]:
-        """Vote on the matte's skin if that is due. Also return the wrists that the pose model has found."""
-        assert self.bodies is not None
-        if labels.false_skin is None:
-            false_skin = FalseSkin.undecided(image)
-        elif handover.flash:
-            return labels, ()
-        else:
-            false_skin, gain = labels.false_skin.carry(image, motion, people.elapsed_s)
-            false_skin = false_skin.forget(handover.content_share(people.elapsed_s))
-            unseen = {one.number for one in people.persons if one.unseen_s}
-            colours = {key: gain * one if key in unseen else one for key, one in labels.colours.items()}
-            labels = replace(labels, colours=colours)
-        wrists: list[Array] = []
-        if false_skin.is_due(len(people.persons)):
-            places = [one.place for one in people.persons]
-            bodies = [body for one in places if (body := self.bodies.find(source, one, matte.size))]
-            wrists = [wrist for body in bodies for wrist in body.wrists]
-            vote = take_vote(
-                [body.mask for body in bodies],
-                self.bodies.segment(source, matte.size),
-                places,
-                matte,
-                image,
-                list(labels.colours.values()),
-                _find_surroundings(matte, people, source.size),
-            )
-            false_skin = false_skin.add_vote(matte.skin, vote)
-        elapsed_s = people.elapsed_s if labels.false_skin else np.inf
-        return replace(labels, false_skin=false_skin.settle(elapsed_s)), wrists
 
     def _track_hands(
         self,
@@ -143,7 +76,6 @@ class Labeller:
         source: Canvas,
         matte: Matte | None,
         motion: PlaneMotion | None,
-        wrists: Sequence[Array],
     ) -> Labels:
         if self.hand_models is None:
             return labels
@@ -161,7 +93,9 @@ class Labeller:
         tracker = HandTracker(self.hand_models, source, [head.face for head in large], skin_at, people.step)
         unsearched_s = labels.unsearched_s + people.elapsed_s
         is_due = unsearched_s >= _SEARCH_S
-        hands = tracker.search(tracker.follow(labels.hands, motion), wrists, is_due)
+        hands = tracker.follow(labels.hands, motion)
+        if is_due:
+            hands = tracker.search(hands)
         return replace(labels, hands=tuple(hands), unsearched_s=0.0 if is_due else unsearched_s)
 
 
@@ -183,14 +117,17 @@ def _update_map(
         return replace(previous, matrix=head.face.matrix)
     grid = head.grid.view
     skin = None
-    hat = np.zeros(grid.size, np.float32)
+    hat, no_skin = np.zeros((2, *grid.size), np.float32)
     if matte is not None:
         to_matte = invert(map_to_crop(head.face, grid, head.frame.size, matte.size))
         skin = warp_affine(matte.skin, to_matte, grid.size)
+        if matte.scene:
+            to_map = invert(map_to_crop(head.face, grid, head.frame.size, matte.scene.trust.shape))
+            no_skin = warp_affine(matte.scene.denied[SceneClass.SKIN], to_map, grid.size)
     if seen.headwear:
         hat = regrid(seen.headwear.covered, HEADWEAR_VIEW, grid, np.eye(2, 3))
     neighbours = [one.track.face for one in people.faces.values() if one is not seen and one.track.has_mesh]
-    fused = fuse_labels(head, seen.visibility.mesh.on, neighbours, hands, skin, hat)
+    fused = fuse_labels(head, seen.visibility.mesh.on, neighbours, hands, skin, hat, no_skin)
     return previous.follow(head, motion).update(fused) if previous else fused
 
 
@@ -208,16 +145,6 @@ def _paste_maps(matte: Matte, people: People, maps: Mapping[int, LabelMap], size
     )
     hair = np.minimum(matte.hair, 1 - np.maximum(skin, hats))
     return replace(matte, subjects=subjects, people=everyone, skin=all_skin, hair=hair)
-
-
-def _find_surroundings(matte: Matte, people: People, size: tuple[int, int]) -> Plane:
-    """1 near a chin where the head's crop shows background instead of skin."""
-    lead = np.zeros_like(matte.skin)
-    for _, seen in people.with_faces:
-        paste_crop(
-            lead, seen.parts[BACKGROUND] - seen.parts[SKIN], seen, parser_view(seen.parts.shape[1]), size
-        )
-    return np.asarray(ramp(lead, *_BACKGROUND_LEAD) * map_necks(people.persons, matte.size))
 
 
 def paste_crop(mask: Plane, plane: Plane, seen: Observation, crop: View, size: tuple[int, int]) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -14,13 +14,28 @@ from scenivid.motion.handover import Handover
 from scenivid.perception import people_parser
 from scenivid.perception.faces.headroom import measure_headroom
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
+from scenivid.perception.scene_map import SceneMap, map_size
+from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
+from scenivid.stages.matte.scene_tracking import SceneTrack
 from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
 
 _FACES_WEIGHT = 0.3
 """The weight of an observation in `Matte.faces`."""
+_PRESENT = 0.5
+_LEAST_SUBJECTS = 0.005
+"""The share of the frame that the parser's subjects must cover for the scene model to run."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Observation:
+    planes: Plane
+    """As from `matte_planes`."""
+    face_headroom: float | None
+    faces: Plane | None
+    scene: SceneTrack | None
 
 
 class EstimateMatte(Stage):
@@ -42,6 +57,7 @@ class EstimateMatte(Stage):
         parser: people_parser.Parser | None = None,
         is_painted: bool = False,
         marks_faces: bool = False,
+        scene_model: SceneModel | None = None,
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
@@ -49,12 +65,13 @@ class EstimateMatte(Stage):
         `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
         `meters_faces` measures `Matte.face_headroom`. `parser` replaces the one that runs on the CPU.
         `is_painted` says that the skin gets a paint, so that the parser also runs whenever a hand is fast.
-        `marks_faces` adds `Matte.faces`.
+        `marks_faces` adds `Matte.faces`. `scene_model` overrules the parser.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
         self._parser = parser or people_parser.people_parser(allow_bf16)
+        self._scene_model = scene_model
         self._holds = holds
         self._is_painted = is_painted
         self._marks_faces = marks_faces
@@ -84,19 +101,24 @@ class EstimateMatte(Stage):
         image = read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            observed, headroom, faces = self._observe(source, with_mirror_image=True)
-            self._state = replace(start(image, observed, self._holds), face_headroom=headroom, faces=faces)
+            seen = self._observe(source, None, with_mirror_image=True)
+            track = start(image, seen.planes, self._holds)
+            self._state = replace(track, face_headroom=seen.face_headroom, faces=seen.faces, scene=seen.scene)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             # A dissolve changes too little in each frame for the flow to fail.
-            if handover and handover.content:
-                track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
+            replaced = handover.content if handover else 0.0
+            if replaced:
+                track = replace(track, stale=np.maximum(track.stale, np.float32(replaced)))
+            if track.scene:
+                track = replace(track, scene=track.scene.advance(self._read_small(source), motion, replaced))
             if track.needs_observation(self._interval, self._is_painted):
-                observed, headroom, faces = self._observe(source)
+                seen = self._observe(source, track.scene)
+                faces = seen.faces
                 if faces is not None and track.faces is not None:
                     faces = lerp(track.faces, faces, _FACES_WEIGHT)
-                track = replace(track, face_headroom=headroom, faces=faces)
-                self._state = update(track, observed, self._interval, self._is_painted)
+                track = replace(track, face_headroom=seen.face_headroom, faces=faces, scene=seen.scene)
+                self._state = update(track, seen.planes, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
         return self._state.matte
@@ -108,13 +130,31 @@ class EstimateMatte(Stage):
         return self._state.matte
 
     def _observe(
-        self, source: Clip | StoredClip, with_mirror_image: bool = False
-    ) -> tuple[Plane, float | None, Plane | None]:
-        """Return the parser's `matte_planes`, and `face_headroom` and `faces` as in `Matte`."""
+        self, source: Clip | StoredClip, scene: SceneTrack | None, with_mirror_image: bool = False
+    ) -> _Observation:
+        """Run the parser. `scene` has been carried to this frame."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
         classes = self._parser(rgb)
-        planes = matte_planes(classes)
         headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
+        faces = classes[people_parser.FACE].copy() if self._marks_faces else None
         if with_mirror_image:
-            planes = (planes + matte_planes(self._parser(cv.flip(rgb, 1)))[..., ::-1]) / 2
-        return planes, headroom, classes[people_parser.FACE].copy() if self._marks_faces else None
+            classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
+        scene = self._renew_scene(source, scene, 1 - classes[people_parser.BACKGROUND])
+        if scene:
+            classes = scene.map.overrule(classes)
+        return _Observation(matte_planes(classes), headroom, faces, scene)
+
+    def _renew_scene(
+        self, source: Clip | StoredClip, scene: SceneTrack | None, subjects: Plane
+    ) -> SceneTrack | None:
+        """Run the scene model if that is due, and if there is something to overrule."""
+        time_s = float(source.pts[0])
+        if self._scene_model is None or (scene and not scene.is_due(time_s, subjects)):
+            return scene
+        if (subjects > _PRESENT).mean() < _LEAST_SUBJECTS:
+            return None
+        seen = SceneMap.observe(self._scene_model, source, self._matte_size)
+        return scene.update(seen, time_s) if scene else SceneTrack(seen, self._read_small(source), time_s)
+
+    def _read_small(self, source: Clip | StoredClip) -> Plane:
+        return read_rgb(source, map_size(self._matte_size))

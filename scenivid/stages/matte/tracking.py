@@ -23,6 +23,7 @@ from scenivid.motion.masks import MISMATCH_BLUR, MOST_UNSEEN, MaskTrack, find_mi
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.stages.matte.hold import Backdrop, rate_certainty
+from scenivid.stages.matte.scene_tracking import SceneTrack
 
 INTERVAL = 4
 """Frames between two observations."""
@@ -70,6 +71,7 @@ class MatteTrack(MaskTrack):
     face_headroom: float | None = None
     faces: Plane | None = None
     """Both are as in `Matte`."""
+    scene: SceneTrack | None = None
 
     @property
     def is_early(self) -> bool:
@@ -79,9 +81,9 @@ class MatteTrack(MaskTrack):
     @property
     def matte(self) -> Matte:
         """The result for this frame."""
-        return replace(
-            Matte(*smoothstep(self.shown, *_CONTRAST)), face_headroom=self.face_headroom, faces=self.faces
-        )
+        matte = Matte(*smoothstep(self.shown, *_CONTRAST))
+        scene = self.scene.map if self.scene else None
+        return replace(matte, face_headroom=self.face_headroom, faces=self.faces, scene=scene)
 
     def needs_observation(self, interval: int, is_painted: bool = False) -> bool:
         """Whether the parser should run on this frame. `is_painted` says that the skin gets a paint."""

@@ -135,13 +135,13 @@ class FollowPersons(Stage):
             before = self.first if before is None and self.first else PersonsState()
         kept = shown = PaintState()
         handover = part.handovers[index]
-        labels, labelled = self.labeller.label(before.cast.labels, people, canvas, matte, motion, handover)
+        labels, labelled = self.labeller.label(before.cast.labels, people, canvas, matte, motion)
         cast = replace(cast, labels=labels)
         if self.mixer and labelled and people.persons:
             matte = labelled
             frame = SourceFrame.of(part.source.part(index, index + 1), canvas, matte)
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
-            shown = shown.erase_false_skin(labels, matte)
+            shown = shown.erase_false_skin(matte)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return (
             PersonsState(cast, shown),

@@ -54,7 +54,8 @@ from scenivid.training.stylegan.run import (
     plan_gan,
     simulate_gan_step,
 )
-from scenivid.weights.catalogue import CLIP, DINO, VGG16, VGG19
+from scenivid.weights.catalogue import CLIP, VGG16, VGG19
+from scenivid.weights.extras import DINO
 
 _CHUNK = 8
 """Pairs measured at a time, which bounds memory."""

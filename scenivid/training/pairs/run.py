@@ -45,7 +45,8 @@ from scenivid.training.run.prerequisites import (
     report_missing_packages,
     report_missing_weights,
 )
-from scenivid.weights.catalogue import DEEPLAB, DINO, MASK2FORMER
+from scenivid.weights.catalogue import DEEPLAB, MASK2FORMER
+from scenivid.weights.extras import DINO
 
 _log = logging.getLogger(__name__)
 

@@ -1,0 +1,100 @@
+"""The scene model says what a region is, and the people parser says where it ends.
+
+The scene model's borders are too coarse to move a hairline. So it only overrules a class of the parser where
+it sees none of that class nearby. What the class loses goes to those that it does see there.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.filters import square_kernel
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
+from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.imaging.resampling import resize_linear
+from scenivid.perception import people_parser as parser
+from scenivid.perception.scene_model import PARSER_CLASSES, SceneClass, SceneModel, network_size
+from scenivid.pixels import Clip, StoredClip
+
+_STEP = 2
+"""Pixels of the matte for each pixel of a map, so that a patch of the model is about four of these wide."""
+_REACH = 2
+"""The pixels around a class where it is allowed too."""
+_HOLE = 8
+"""Half the width of the largest hole that the model may wrongly leave in a wide, plain garment."""
+_ALLOWED = (0.15, 0.5)
+"""A ramp of its probability."""
+_NO_SKIN = (0.4, 0.7)
+"""The same for a thing, over which no skin is allowed even beside a hand, since it holds that thing."""
+_PRESENT = 0.5
+_SMALL_FIGURE = (0.035, 0.015)
+"""The share of the frame over which a figure becomes too small for the scene model."""
+_DRESSED = (0.0005, 0.0015)
+"""The same for its clothes, which tell it from a speck and from false skin."""
+
+
+@dataclass(frozen=True, eq=False)
+class SceneMap:
+    """What the regions of a frame are. All planes are float32 in 0..1, at half the size of the matte."""
+
+    classes: Plane
+    """The probability of each `SceneClass`, [6, h, w]."""
+    trust: Plane
+    """How far that holds for this frame, [h, w]. At 0, the parser decides alone."""
+
+    @classmethod
+    def observe(cls, model: SceneModel, source: Clip | StoredClip, matte_size: tuple[int, int]) -> SceneMap:
+        """Run the model on a whole frame."""
+        classes = model(cv.merge(list(read_rgb(source, network_size(*matte_size)))))[: len(SceneClass)]
+        size = map_size(matte_size)
+        return cls(np.array([resize_linear(one, size) for one in classes]), np.ones(size, np.float32))
+
+    @cached_property
+    def denied(self) -> Plane:
+        """How certain it is that a pixel isn't of each `SceneClass`, [6, h, w]."""
+        classes = self.classes.copy()
+        lifeless = [SceneClass.BACKGROUND, SceneClass.THING]
+        classes[lifeless] = classes[lifeless].sum(0)  # only the parser knows what somebody holds
+        clothes = classes[SceneClass.CLOTHES]
+        clothes[:] = cv.morphologyEx(clothes, cv2.MORPH_CLOSE, square_kernel(_HOLE))
+        allowed = ramp(np.array([cv.dilate(one, square_kernel(_REACH)) for one in classes]), *_ALLOWED)
+        allowed[SceneClass.SKIN] *= 1 - ramp(self.classes[SceneClass.THING], *_NO_SKIN)
+        return np.asarray(self.trust * (1 - allowed))
+
+    def overrule(self, parts: Plane) -> Plane:
+        """Correct the parser's probabilities for the whole frame, [K, H, W]."""
+        size = parts.shape[1:]
+        in_charge = 1 - _find_small_figures(parts)
+        corrected = parts.copy()
+        lost = np.zeros(size, np.float32)
+        for kind, members in PARSER_CLASSES.items():
+            denied = in_charge * resize_linear(self.denied[kind], size)
+            lost += denied * parts[members].sum(0)
+            corrected[members] *= 1 - denied
+        claims = self.classes**2 * (1 - self.denied) + np.float32(1e-6)
+        for (heir, *_), share in zip(PARSER_CLASSES.values(), claims / claims.sum(0), strict=True):
+            corrected[heir] += lost * resize_linear(share, size)
+        return corrected
+
+
+def map_size(matte_size: tuple[int, ...]) -> tuple[int, int]:
+    """The height and width of the map that belongs to a matte."""
+    return matte_size[0] // _STEP, matte_size[1] // _STEP
+
+
+def _find_small_figures(parts: Plane) -> Plane:
+    """1 on and around the people that are small and apart from larger ones."""
+    people = parts[parser.SKIN : parser.ANIMAL].sum(0)
+    count, labels = cv.connectedComponents((people > _PRESENT).view(np.uint8))
+    areas, clothes = (
+        np.bincount(labels.ravel(), plane.ravel(), count) / labels.size
+        for plane in (people, parts[parser.CLOTHES])
+    )
+    is_small = ramp(areas, *_SMALL_FIGURE) * ramp(clothes, *_DRESSED)
+    is_small[0] = 0
+    return np.asarray(cv.dilate(is_small.astype(np.float32)[labels], square_kernel(_REACH)))

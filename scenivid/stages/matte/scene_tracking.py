@@ -1,0 +1,68 @@
+"""Carries the scene model's map along the optical flow, since that model is too slow for every frame.
+
+Where the flow fails, the map is refilled from nearby pixels of the same colour, and trusted a little less.
+A new observation is averaged with what is still trusted, so that no decision pulses with the model's rhythm.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.imaging.geometry import lerp
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.resampling import resize
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.masks import find_mismatch, measure_gain, refill
+from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.scene_map import SceneMap
+
+_INTERVAL_S = 0.4
+_SHORTEST_INTERVAL_S = 0.15
+_MOST_DISTRUST = 0.3
+"""The share of the subjects that may have lost the map before the model runs that early."""
+_REFILLED_TRUST = 0.9
+"""The share of its trust that a refilled pixel keeps."""
+_HISTORY_WEIGHT = 0.4
+"""Below one half, so that one certain observation corrects a mistake."""
+_LEAST_PROBABILITY = 0.01
+
+
+@dataclass(frozen=True, eq=False)
+class SceneTrack:
+    """The state after one frame."""
+
+    map: SceneMap
+    image: Plane
+    """The frame as RGB at the size of the map, [3, h, w]."""
+    observed_s: float
+    """The time of the frame that the model saw last."""
+
+    def is_due(self, time_s: float, subjects: Plane) -> bool:
+        """Whether the model should see this frame. `subjects` is the parser's mask, of any size."""
+        age_s = abs(time_s - self.observed_s)
+        subjects = resize(subjects, self.map.trust.shape)
+        is_lost = (subjects * (1 - self.map.trust)).sum() > _MOST_DISTRUST * subjects.sum()
+        return age_s >= (_SHORTEST_INTERVAL_S if is_lost else _INTERVAL_S)
+
+    def advance(self, image: Plane, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
+        """Move onto the next frame. `replaced` is the share of it that a dissolve has changed."""
+        size = image.shape[1:]
+        sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), size)
+        planes = sampler.linear_planes([*self.map.classes, self.map.trust, *self.image])
+        expected = planes[-3:]
+        expected *= measure_gain(expected[:, ::3, ::3].mean(0), image[:, ::3, ::3].mean(0))
+        mismatch = find_mismatch(image, expected)
+        if mismatch.any():
+            nearby = refill(planes, expected, image)
+            nearby[-4] *= _REFILLED_TRUST * (1 - find_mismatch(image, nearby[-3:]))
+            planes = lerp(planes, nearby, mismatch)
+        trust = planes[-4] * (1 - resize(motion.entered, size)) * np.float32(1 - replaced)
+        return replace(self, map=SceneMap(planes[:-4], trust), image=image)
+
+    def update(self, seen: SceneMap, time_s: float) -> SceneTrack:
+        """Add the observation of this frame. In a geometric mean, doubt doesn't overturn certainty."""
+        new, old = (np.log(one.classes + np.float32(_LEAST_PROBABILITY)) for one in (seen, self.map))
+        odds = np.exp(lerp(new, old, _HISTORY_WEIGHT * self.map.trust))
+        return replace(self, map=replace(seen, classes=odds / odds.sum(0)), observed_s=time_s)
