@@ -2,74 +2,25 @@
 
 from __future__ import annotations
 
-import logging
-from abc import abstractmethod
 from collections.abc import Callable
 from dataclasses import replace
-from functools import partial
-from operator import call
 from typing import Any
 
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Frame
+from scenivid.stages.gaps import GapStage
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
-from scenivid.stages.pipeline import BufferingStage, Product, Step
+from scenivid.stages.pipeline import Product
 
-_log = logging.getLogger(__name__)
 _KeyFrame = tuple[MotionFrame, Planes] | None
 """The source of a key frame, and its stylized version; None if it has failed."""
 GapRenderer = Callable[[list[Frame], Frame, Frame | None], list[Clip | StoredClip]]
 """Returns the results of skipped frames, given the shot's drawing before them and any after them."""
 
 
-class _GapStage(BufferingStage):
-    """Buffer skipped frames until the next key frame arrives. Any worker may then render them."""
-
-    def __init__(self, name: str, workers: int) -> None:
-        self.name = name
-        self.workers = workers
-        self._skipped = 0
-        self.restore(None)
-
-    def steps(self) -> list[Step]:
-        return [Step(self._collect, ordered=True), Step(call)]
-
-    def flush(self) -> list[Frame]:
-        _log.debug("skipped frames: %d", self._skipped)
-        return self._take_gap(None)()
-
-    def restore(self, state: Any) -> None:
-        self._previous: Any = None
-        self._buffer: list[Frame] = []
-
-    def _collect(self, frame: Frame) -> Callable[[], list[Frame]]:
-        if frame.skipped:
-            self._buffer.append(frame)
-            self._skipped += 1
-            return list
-        neighbour = self._as_neighbour(frame)
-        render = self._take_gap(None if frame.cut else neighbour)
-        self._previous = neighbour
-        # The flow between key frames is of no use to the following stages, which get every frame.
-        key_frame = with_state(replace(frame, choice=None, motion=None), self)
-        return lambda: [*render(), key_frame]
-
-    def _take_gap(self, following: Any) -> Callable[[], list[Frame]]:
-        frames, self._buffer = self._buffer, []
-        return partial(self._fill, frames, self._previous, following) if frames else list
-
-    def _as_neighbour(self, frame: Frame) -> Any:
-        """What `_fill` needs of a key frame."""
-        return frame
-
-    @abstractmethod
-    def _fill(self, frames: list[Frame], previous: Any, following: Any) -> list[Frame]:
-        """Render skipped frames. `following` is None at the end of a shot."""
-
-
-class FillGaps(_GapStage):
+class FillGaps(GapStage):
     """Render skipped frames from finished drawings. It saves no state, as a segment begins with a drawing."""
 
     needs = ("result",)
@@ -85,7 +36,7 @@ class FillGaps(_GapStage):
         return [replace(frame, result=one, choice=None) for frame, one in zip(frames, results, strict=True)]
 
 
-class Interpolate(_GapStage):
+class Interpolate(GapStage):
     """Interpolate skipped frames from the stylized key frames, before they are finished."""
 
     provides = "interpolated"
