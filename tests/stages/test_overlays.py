@@ -299,6 +299,22 @@ def test_coloured_overlays_leave_black_and_white_footage_grey(opacity):
     assert tint < plain_tint + 0.5 < 2
 
 
+def test_the_colour_of_a_kept_banner_hardly_changes_the_palette_of_like(tmp_path):
+    """Some change remains, because the model sees the banner too."""
+    (image,), _ = captioned(1)
+    cv2.imwrite(str(tmp_path / "example.png"), image // np.uint8([1, 2, 3]))
+
+    def measure_change(captions):
+        results = []
+        for colour in (220, 20, 30), (20, 40, 200):
+            image[110:160, 20:275] = colour
+            cv2.putText(image, "BREAKING NEWS", (30, 145), 0, 1, (255, 255, 255), 2)
+            results.append(run([image], "cel", like=tmp_path / "example.png", captions=captions)[0, :80])
+        return np.abs(results[0] - results[1]).mean()
+
+    assert measure_change("keep") < measure_change("stylize") / 3
+
+
 def test_only_anime_and_scene_keep_captions_by_default():
     kept = {
         name for name in ("anime", "scene", "ink", "cel", "dusk") if StylizeSettings(name).captions == "keep"

@@ -123,6 +123,36 @@ def test_arrays_and_tensors_give_the_same_images() -> None:
         np.testing.assert_allclose(made, wanted.numpy(), atol=1e-5)
 
 
+@pytest.mark.parametrize("on_tensors", [False, True])
+def test_the_colour_of_an_overlay_neither_shapes_the_map_nor_renews_it(on_tensors):
+    style = PaletteStylizer(IdentityStylizer(), measure_palette([array(evening())]))
+    banner = np.zeros((128, 192), np.uint8)
+    banner[80:] = 255
+
+    def map_footage(colours, mask):
+        frames = texture(64, 96).repeat(len(colours), 1, 1, 1)
+        frames[:, :, 40:] = torch.tensor(colours)[..., None, None]
+        if on_tensors:
+            mapped, _ = style.with_overlays([mask] * 2).translate(frames, [True, False], None, None)
+            return mapped.numpy()[:, :, :40]
+        first, state = style.with_overlays([mask]).paint(frames[0].numpy(), True, None)
+        second, _ = style.with_overlays([mask]).paint(frames[1].numpy(), False, state)
+        return np.stack([first, second])[:, :, :40]
+
+    black, red, white = (0.0, 0.0, 0.0), (0.9, 0.1, 0.1), (1.0, 1.0, 1.0)
+    assert np.abs(map_footage([black, black], None) - map_footage([red, white], None)).mean() > 0.02
+    np.testing.assert_allclose(
+        map_footage([black, black], banner), map_footage([red, white], banner), atol=1e-5
+    )
+
+
+def test_a_frame_that_is_all_overlay_is_measured_whole():
+    style = PaletteStylizer(IdentityStylizer(), measure_palette([array(evening())]))
+    image, card = array(texture(64, 96)), np.full((64, 96), 255, np.uint8)
+    mapped, _ = style.with_overlays([card]).paint(image, True, None)
+    np.testing.assert_array_equal(mapped, style.paint(image, True, None)[0])
+
+
 def test_apples_gpus_can_look_colours_up(monkeypatch: pytest.MonkeyPatch) -> None:
     sample = torch.nn.functional.grid_sample
 

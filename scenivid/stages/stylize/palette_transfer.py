@@ -2,7 +2,7 @@
 
 Each shot gets one smooth colour map, fitted to its first frame, so nothing can flicker. Only if the colours
 change within a shot, as in a fade or a dissolve, is a new map fitted, which the old one approaches slowly.
-The map adds hardly any contrast, since flicker would grow with it.
+The map adds hardly any contrast, since flicker would grow with it. Known overlays aren't measured.
 
 Maps work in Oklab. Lightness is matched by quantile. Chroma is matched in three overlapping bands of
 lightness quantiles: shadows, midtones and highlights.
@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.letterbox import detect_bars, rgb_luma_sampler
 from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.planes import Grey
 from scenivid.imaging.tensors import resize_area
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
@@ -61,6 +62,8 @@ _REFIT_CHANGE_MOVING = 0.02
 """The same while the map is still moving."""
 _BLANK = 0.02
 """Contrast below which a frame is blank, so that no map is fitted to it."""
+_LEAST_FOOTAGE = 0.1
+"""Share of a frame that its overlays must leave. With less, the whole frame is measured."""
 _CELLS = 25
 """Samples along each side of the 3D LUT."""
 _MAX_ENERGY = 0.94
@@ -130,16 +133,23 @@ class PaletteState:
 class PaletteStylizer(StylizerWrapper):
     """Maps the colours of another stylizer's output to a reference palette."""
 
-    def __init__(self, style: Stylizer, palette: PaletteStats) -> None:
+    def __init__(self, style: Stylizer, palette: PaletteStats, overlays: Sequence[Grey | None] = ()) -> None:
+        """`overlays` has a mask of any size for each frame of a call, or is empty if none are known."""
         super().__init__(style)
         self.palette, self.stateless = palette, False
+        self._overlays = overlays
+
+    def with_overlays(self, overlays: Sequence[Grey | None]) -> PaletteStylizer:
+        """The same stylizer for one call, whose frames have these overlays."""
+        return PaletteStylizer(self.stylizer, self.palette, overlays)
 
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
         assert state is None or isinstance(state, PaletteState), "a state of another style"
         stylized, inner = self.stylizer.paint(rgb, cut, None if state is None else state.inner)
-        shot = _update(stylized[:3], cut, state or _initial_state(), self.palette)
+        (overlays,) = self._overlays or [None]
+        shot = _update(stylized[:3], overlays, cut, state or _initial_state(), self.palette)
         coloured = apply_cube(stylized[:3], shot.cube)
         return np.concatenate([coloured, stylized[3:]]), replace(shot, inner=inner)
 
@@ -152,9 +162,10 @@ class PaletteStylizer(StylizerWrapper):
             stylized, inner = self.stylizer.translate(image, cuts, inner, tile)
             shot, frames = state or _initial_state(), []
             size = working_size(stylized.shape[2], stylized.shape[3], _FIT_SIDE)
-            for frame, cut in zip(torch.split(stylized.float(), 1), cuts, strict=True):
+            masks = self._overlays or [None] * len(cuts)
+            for frame, overlays, cut in zip(torch.split(stylized.float(), 1), masks, cuts, strict=True):
                 small = resize_area(frame[:, :3], size)[0].cpu().numpy()
-                shot = _update(small, cut, shot, self.palette)
+                shot = _update(small, overlays, cut, shot, self.palette)
                 cube = torch.from_numpy(shot.cube).to(frame.device)
                 position = (frame[:, :3].clamp(0, 1) * 2 - 1).permute(0, 2, 3, 1)[:, None]
                 coloured = F.grid_sample(cube, position, align_corners=True)[:, :, 0]
@@ -192,9 +203,9 @@ def read_palette(path: Path) -> PaletteStats:
     return measure_palette([planes[:, rows, columns] / np.float32(np.iinfo(planes.dtype).max)])
 
 
-def measure_palette(images: Sequence[Array]) -> PaletteStats:
-    """Pool the colours of sRGB images, [3, H, W] in [0, 1], and compute their statistics."""
-    lab = np.concatenate([_colours(image) for image in images]).astype(np.float64)
+def measure_palette(images: Sequence[Array], overlays: Grey | None = None) -> PaletteStats:
+    """Pool the colours of sRGB images, [3, H, W] in [0, 1], outside a mask, and compute their statistics."""
+    lab = np.concatenate([_colours(image, overlays) for image in images]).astype(np.float64)
     lab = lab[np.argsort(lab[:, 0], kind="stable")]
     weights = _bands((np.arange(len(lab)) + 0.5) / len(lab))
     total = weights.sum(0)[:, None]
@@ -269,12 +280,15 @@ def hand_over_palette(state: StyleState | None, handover: Handover) -> StyleStat
     return replace(state, handed_over=handover.light_share(USUAL_INTERVAL_S))
 
 
-def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
+def _update(
+    frame: PlanarImage, overlays: Grey | None, cut: bool, shot: PaletteState, palette: PaletteStats
+) -> PaletteState:
     """Advance the state by one stylized frame, [3, H, W], and fit a new map if the colours have changed."""
     lab = rgb_to_oklab(_limit_size(frame, 64).clip(0, 1))
-    mean, blank = lab.mean((1, 2)), float(lab[0].std()) < _BLANK
-    if not bool(np.isfinite(mean).all()):
+    if not bool(np.isfinite(lab).all()):
         return shot
+    lab = lab[:, _find_footage(lab, overlays)]
+    mean, blank = lab.mean(1), float(lab[0].std()) < _BLANK
     if cut:  # no state may cross a cut, since a worker may start there
         shot = _initial_state()
     seen = shot.seen
@@ -282,23 +296,25 @@ def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteS
     share, shot = shot.handed_over, replace(shot, handed_over=0.0)
     if blank or (not share and seen is not None and float(np.linalg.norm(mean - seen)) < threshold):
         return _approach_goal(shot)
-    goal = _fit(frame, palette)
+    goal = _fit(frame, overlays, palette)
     if cut:
         return PaletteState(None, goal, colour_cube(goal), goal, mean)
     return _approach_goal(replace(shot, goal=goal, seen=mean), max(share, 1 / EASE))
 
 
-def _fit(frame: PlanarImage, palette: PaletteStats) -> ToneMap:
+def _fit(frame: PlanarImage, overlays: Grey | None, palette: PaletteStats) -> ToneMap:
     """Fit a map to a stylized frame, with the largest gain that stays within `_MAX_ENERGY`."""
     small = _limit_size(frame.clip(0, 1), _FIT_SIDE)
-    source, limit = measure_palette([small]), _MAX_ENERGY * _gradient_energy(small)
+    source = measure_palette([small], overlays)
+    is_footage = _find_footage(small, overlays)
+    limit = _MAX_ENERGY * _gradient_energy(small, is_footage)
     low, high = _GAIN_RANGE
     tone = map_between(source, palette, high)
-    if _gradient_energy(map_colours(small, tone)) <= limit:
+    if _gradient_energy(map_colours(small, tone), is_footage) <= limit:
         return tone
     for _ in range(6):
         middle = (low + high) / 2
-        energy = _gradient_energy(map_colours(small, map_between(source, palette, middle)))
+        energy = _gradient_energy(map_colours(small, map_between(source, palette, middle)), is_footage)
         low, high = (middle, high) if energy <= limit else (low, middle)
     return map_between(source, palette, low)
 
@@ -317,15 +333,27 @@ def _approach_goal(shot: PaletteState, share: float = 1 / EASE) -> PaletteState:
     return replace(shot, now=now, cube=colour_cube(now))
 
 
-def _gradient_energy(image: PlanarImage) -> float:
-    """Mean squared gradient, to which warping errors and noise are proportional."""
-    return float(np.square(np.diff(image, axis=2)).mean() + np.square(np.diff(image, axis=1)).mean())
+def _gradient_energy(image: PlanarImage, is_footage: NDArray[np.bool_]) -> float:
+    """Mean squared gradient within the footage, to which warping errors and noise are proportional."""
+    across = np.diff(image, axis=2) * (is_footage[:, 1:] & is_footage[:, :-1])
+    down = np.diff(image, axis=1) * (is_footage[1:] & is_footage[:-1])
+    return float((np.square(across).mean() + np.square(down).mean()) / is_footage.mean())
 
 
-def _colours(image: Array) -> Array:
-    """The Oklab pixels of a downscaled copy, [P, 3]."""
+def _colours(image: Array, overlays: Grey | None) -> Array:
+    """The Oklab pixels of a downscaled copy, without the overlays, [P, 3]."""
     lab: Array = rgb_to_oklab(_limit_size(image, _SIDE))
-    return lab.reshape(3, -1).T
+    return lab[:, _find_footage(lab, overlays)].T
+
+
+def _find_footage(image: Array, overlays: Grey | None) -> NDArray[np.bool_]:
+    """The pixels of [3, h, w] that no overlay touches, [h, w]."""
+    _, height, width = image.shape
+    if overlays is not None:
+        is_footage = np.asarray(cv2.resize(overlays, (width, height), interpolation=cv2.INTER_AREA) == 0)
+        if is_footage.mean() >= _LEAST_FOOTAGE:
+            return is_footage
+    return np.ones((height, width), bool)
 
 
 def _limit_size(image: Array, side: int) -> Array:

@@ -37,7 +37,7 @@ class Stylize(Stage):
     name = "stylize"
     provides = "stylized"
     needs = ("analysis",)
-    uses = ("light", "content")
+    uses = ("overlays", "light", "content")
 
     def __init__(
         self, backend: Backend[Any], stylizer: Stylizer, failures: FailurePolicy, workers: int = 1
@@ -49,7 +49,7 @@ class Stylize(Stage):
         if part.skipped:
             return part
         hands_over = isinstance(self._stylizer, PaletteStylizer) and any(one.light for one in part.handovers)
-        result = None if hands_over else self._backend.stylize(part, slice(None), self._stylizer, self._state)
+        result = None if hands_over else self._stylize(part, slice(None), self._state)
         if result is None:
             outputs, state = self._stylize_each(part, has_failed=not hands_over)
         else:
@@ -60,6 +60,14 @@ class Stylize(Stage):
         done: Part = self._backend.with_stylized(replace(part, failed=failed), outputs)
         return with_state(done, self)
 
+    def _stylize(
+        self, part: Part, frames: slice, state: StyleState | None
+    ) -> tuple[Any, StyleState | None] | None:
+        stylizer = self._stylizer
+        if isinstance(stylizer, PaletteStylizer):
+            stylizer = stylizer.with_overlays([one.opacity if one else None for one in part.overlays[frames]])
+        return self._backend.stylize(part, frames, stylizer, state)
+
     def _stylize_each(self, part: Part, has_failed: bool) -> tuple[list[Any], StyleState | None]:
         """Stylize frame by frame. A failed frame gives None, and its state is discarded."""
         outputs, state = [], self._state
@@ -67,7 +75,7 @@ class Stylize(Stage):
             result = None
             if len(part.cuts) > 1 or not has_failed:
                 given = hand_over_palette(state, part.handovers[index])
-                result = self._backend.stylize(part, slice(index, index + 1), self._stylizer, given)
+                result = self._stylize(part, slice(index, index + 1), given)
             if result is None:
                 self._failures.report(part, index, self._stylizer)
             output, state = result or (None, None if cut else state)
