@@ -8,7 +8,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from scenivid.perception.scene_encoder import load_encoder
-from scenivid.perception.scene_model import SceneModel, cuda_scene_model, scene_model
+from scenivid.perception.scene_model import SceneModel, cuda_scene_model, load_scene_model
 from scenivid.perception.segmenter import Image
 
 
@@ -27,7 +27,7 @@ class _LazyScene:
 @lru_cache(1)
 def open_scene_model(encoder: Path, allow_bf16: bool = False) -> SceneModel:
     """The model on the CPU, which is kept for later runs. `encoder` is the file of DINOv2-small."""
-    return _LazyScene(lambda: scene_model(load_encoder(weights=encoder), allow_bf16))
+    return _LazyScene(lambda: load_scene_model(encoder, allow_bf16))
 
 
 def open_cuda_scene_model(encoder: Path, device: str) -> SceneModel:
