@@ -17,16 +17,14 @@ from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-import numpy as np
-
 from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import masked_mean
+from scenivid.imaging.filters import fill_covered
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.placement import place
-from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.tensors import array_module
 from scenivid.motion.consistency import working_size
@@ -113,13 +111,7 @@ class Scene:
     @cached_property
     def footage(self) -> Plane:
         """`small` for measurements. Its overlays are replaced by their surroundings."""
-        if self.overlays is None:
-            return self.small
-        is_covered = cv.resize(self.overlays, self.small.shape[1::-1]) > 0
-        if is_covered.all():
-            return self.small
-        around = masked_mean(self.small, np.asarray(~is_covered, np.float32), _FILL_SIGMA)
-        return np.where(is_covered[..., None], around, self.small)
+        return self.small if self.overlays is None else fill_covered(self.small, self.overlays, _FILL_SIGMA)
 
     def to_host(self) -> Scene:
         """The scene with both canvases as arrays."""

@@ -154,6 +154,15 @@ def masked_means(planes: Sequence[Plane], weight: Plane, sigma: float) -> list[P
     return [resize(mean, weight.shape) for mean in means]
 
 
+def fill_covered(image: Plane, cover: Plane | Grey, sigma: float) -> Plane:
+    """Replace what a mask of any size covers in [h, w, 3] by its surroundings, if there are any."""
+    is_covered = cv.resize(cover, image.shape[1::-1]) > 0
+    if is_covered.all():
+        return image
+    around = masked_mean(image, np.asarray(~is_covered, np.float32), sigma)
+    return np.where(is_covered[..., None], around, image)
+
+
 def fill_outlines(mask: Grey) -> Grey:
     """Set a mask to 1 wherever it encloses an area, and return it."""
     outlines, _ = cv.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
