@@ -145,7 +145,7 @@ class Survey:
         if role.traits and role.facial_hair:
             has_lipstick = role.traits.lipstick and not has_beard
             choices |= CharacterChoices(
-                eyes=tuple(iris_colour(role.traits.iris, worn.glasses.level)),
+                eyes=tuple(iris_colour(role.traits.iris, worn.glasses.level - worn.dark_lenses.level)),
                 design=choose_design(role.traits),
                 beard=role.facial_hair.cut if has_beard else None,
                 lips=tuple(role.complexion.skin * role.traits.lips) if has_lipstick else "none",

@@ -19,7 +19,7 @@ from scenivid.perception.faces.colours import head_view
 from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.head import FINE_GRID, Head
 from scenivid.perception.faces.look_cues import TRAITS, compare_cues, read_cues
-from scenivid.perception.faces.traits import PLAIN_TRAITS, average_traits, update_traits
+from scenivid.perception.faces.traits import PLAIN_TRAITS, average_traits, complete_traits, update_traits
 
 SKINS = [(0.85, 0.65, 0.55), (0.6, 0.42, 0.32), (0.36, 0.24, 0.18)]
 RED, YELLOW, WHITE, BLACK = (230, 30, 60), (255, 204, 50), (250, 250, 250), (4, 4, 4)
@@ -88,6 +88,16 @@ def test_the_iris_is_that_of_the_bare_eye(film):
     actor = Actor(iris=(0.3, 0.5, 0.7))
     covered = update_traits(None, film(actor, stick(actor, EYE, RED)))
     assert covered.iris == pytest.approx(update_traits(None, film(actor)).iris, abs=0.03)
+
+
+@pytest.mark.parametrize("hidden", [{"wears": "sunglasses"}, {"opened": (0, 0), "iris": None}, {"unit": 18}])
+def test_views_that_hide_the_irises_do_not_darken_them(film, hidden):
+    actor = Actor(iris=(0.3, 0.5, 0.7))
+    bare, unseen = (update_traits(None, film(one)) for one in (actor, replace(actor, **hidden)))
+    assert abs(unseen.iris - bare.iris).max() > 0.2
+    assert average_traits([unseen, bare], [0.9, 0.1]).iris == pytest.approx(bare.iris, abs=0.02)
+    assert complete_traits(unseen, bare).iris == pytest.approx(bare.iris)
+    assert complete_traits(bare, unseen) is bare
 
 
 def test_a_view_whose_mouth_a_sticker_covers_says_nothing_of_a_beard(film):

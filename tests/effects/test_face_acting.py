@@ -15,7 +15,20 @@ from scenivid.anime.faces.design_choice import cast_design, choose_design
 from scenivid.anime.faces.eye_designs import DESIGNS, mix_designs
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
 
+
+class Laugher(Actor):
+    """The cheeks push the lower lids up to the corners of the eyes."""
+
+    @property
+    def face(self):
+        face = super().face
+        eyes = face.eyes.copy()
+        eyes[:, 1:8, 1] = eyes[:, [0, 8], 1].mean()
+        return replace(face, eyes=eyes)
+
+
 NEAR = Actor(y=70, unit=55)
+LAUGHING = Laugher(y=70, unit=55, opened=(0.65, 0.65), smile=1, jaw=0.15)
 EYES = np.s_[45:92, 50:150]
 
 
@@ -94,9 +107,11 @@ def test_lowered_eyes_look_down_in_the_first_frame(film, smile):
     assert film(replace(NEAR, opened=(0.6, 0.6), smile=smile))[1].expression.gaze[1] > 0.8 * LOWERED_GAZE
 
 
-@pytest.mark.parametrize(("opened", "has_whites"), [(1, True), (0.3, False)])
-def test_a_laugh_shuts_narrowed_eyes_in_the_first_frame(film, opened, has_whites):
-    image, character = film(replace(NEAR, opened=(opened, opened), smile=1, jaw=0.15))
+@pytest.mark.parametrize(
+    ("actor", "has_whites"), [(replace(NEAR, smile=1, jaw=0.15), True), (LAUGHING, False)]
+)
+def test_a_laugh_shuts_narrowed_eyes_in_the_first_frame(film, actor, has_whites):
+    image, character = film(actor)
     assert character.expression.eyes.min() > SHUT  # it is no blink
     assert (image[EYES][..., 2].max() > 0.75) == has_whites
 
@@ -119,7 +134,30 @@ def test_lowered_eyes_still_blink(film):
 
 
 def test_the_squint_of_a_laugh_is_no_downward_gaze(film):
-    assert film(replace(NEAR, opened=(0.5, 0.5), smile=1, jaw=0.15))[1].expression.gaze[1] < 0.01
+    assert film(LAUGHING)[1].expression.gaze[1] < 0.01
+
+
+@pytest.mark.parametrize("jaw", [0, 0.15])
+def test_a_smile_leaves_lowered_eyes_open(film, jaw):
+    lowered = replace(NEAR, opened=(0.4, 0.4), smile=1, jaw=jaw)
+    expression = film(NEAR, *[lowered] * 5)[1].expression
+    assert expression.eyes.min() * (1 - expression.squint) > SHUT
+    assert expression.gaze[1] > LOWERED_GAZE / 2
+
+
+@pytest.mark.parametrize(("opened", "is_open"), [(0.33, True), (0.1, False)])
+@pytest.mark.parametrize("start", [(), (1, 0)], ids=["from the cut", "after a blink"])
+def test_a_long_look_downwards_opens_the_eyes_and_sleep_does_not(film, start, opened, is_open):
+    expression = film(*with_lids(*start, *[opened] * 12))[1].expression
+    assert (expression.eyes.min() > SHUT) == is_open
+    assert (expression.gaze[1] > LOWERED_GAZE / 2) == is_open
+
+
+@pytest.mark.parametrize("hidden", [{"wears": "sunglasses"}, {"opened": (0.3, 0.3)}])
+def test_irises_are_measured_once_they_show(film, hidden):
+    actor = replace(NEAR, iris=(0.3, 0.5, 0.7))
+    late = film(*[replace(actor, **hidden)] * 10, *[actor] * 10)[1].traits
+    assert late.iris == pytest.approx(film(actor, actor)[1].traits.iris, abs=0.04)
 
 
 def test_a_small_soft_grin_shows_teeth(film):

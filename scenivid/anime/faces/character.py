@@ -22,7 +22,7 @@ from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.tracking import FaceTrack
-from scenivid.perception.faces.traits import PLAIN_TRAITS, FaceTraits
+from scenivid.perception.faces.traits import PLAIN_TRAITS, FaceTraits, complete_traits
 from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.labels.label_map import LabelMap
 
@@ -81,7 +81,7 @@ def update_character(
     track = seen.track
     is_kept = choices is None  # once it isn't, the face may be a stranger's, and is covered at once
     redrawn = (before.redrawn if before else Fader()).follow(not is_kept, step if before and is_kept else 1)
-    own = role.traits or seen.traits
+    own = complete_traits(role.traits, seen.traits) if role.traits else seen.traits
     known = (before.known if before else Fader()).follow(own is not None, step if before else 1)
     choices = choices or CharacterChoices()
     attire = Attire.of(accessories, choices, role)

@@ -59,7 +59,8 @@ _SMILE_SQUINT = 0.3  # the share of the usual opening that a broad smile takes; 
 _FILMED_OPENINGS = (0.3, 0.5, 0.85, 1.1, 1.4)  # as shares of the usual
 _DRAWN_OPENINGS = (0.45, 0.58, 1, 1, 1.25)  # for each of those; the plateau keeps an open eye still
 _BLINK = 0.37  # the share below which an eye shuts; closed lashes pass for a gap
-_LOWERED_BLINK = 0.22  # the same for an eye that was already looking down
+_LOWERED_BLINK = 0.22  # the same for an eye that was already looking down, or stays narrow for long
+_LONGEST_BLINK_S = 0.3  # many a look downwards begins with a blink
 _REOPENS = 0.05  # added to both for a shut eye
 _PARSED_SHUT = 0.85  # the probability at which the parser shuts an eye; a narrow one must stay open
 _PARSED_OPEN = 0.55  # and that at which it opens it again
@@ -74,7 +75,10 @@ _GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths: right
 _LOWERED_LIDS = (0.17, 0.125)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
 _LOWERED_SHAPE = (0.6, 0.47)  # its share of the opening; an eye that is merely narrow keeps about two thirds
 _LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
-_NO_LAUGH = (0.95, 0.6)  # `Face.smile`; a laugh lowers the lids too, as a wink does
+_GAZE_DOWN = (0.4, 0.75)  # in `LOWERED_GAZE`; its slack keeps the gaze short of that
+_STAYS_LOWERED = 0.025  # subtracted from the height of lids that are down already
+_LAUGH = (0.6, 0.95)  # `Face.smile`; a laugh lowers the lids too, as a wink does
+_RAISED_CHEEKS = (0.055, 0.03)  # the lower lids' depth below the corners; only a laugh pushes them up
 _LIDS_YAW = (0.85, 0.55)  # the mesh flattens the lids of a profile
 _LOWERED_PROFILE = (0.21, 0.14)  # `Face.openings` there; an eye that is drawn too open stares
 _PARSED_LOWERED = (0.25, 0.65)  # the parser's probability of shut eyes; lowered ones lie between its classes
@@ -87,6 +91,7 @@ _LAUGH_SHUTS = (0.14, 0.2)  # the opening below which a laugh shuts eyes that ar
 _LAUGH_REOPENS = 0.04  # added to that once it has
 _LAUGH_BEGINS = 0.7  # `Face.smile`
 _LAUGH_ENDS = 0.45
+_LOOKS_DOWN = 0.5  # the lowering from which a laugh leaves the eyes open
 
 _SLACK = 0.12  # a change of any amount in 0..1 that is only noise
 
@@ -108,6 +113,13 @@ class Expression:
     surprise: float
     squint: float = 0.0
     """The share of `eyes` that a smile closes; 1 in a laugh that shuts them."""
+    narrow_s: float = 0.0
+    """For how long the filmed eyes have been as narrow as in a blink."""
+
+    @property
+    def may_be_blink(self) -> bool:
+        """Whether it is too early to tell a blink from a look downwards."""
+        return 0 < self.narrow_s < _LONGEST_BLINK_S
 
 
 AT_REST = Expression(np.ones(2), np.zeros(2), parted=False, teeth=0, smile=0, pout=0, frown=0, surprise=0)
@@ -122,9 +134,9 @@ def without_lids(before: Expression, parsed: ParsedEyes, roll: float, step: floa
 
 
 def measure_expression(
-    head: Head, traits: FaceTraits, before: Expression | None, has_lids: bool
+    head: Head, traits: FaceTraits, before: Expression | None, has_lids: bool, elapsed_s: float
 ) -> Expression:
-    """The expression in one frame, filtered against that of the previous one.
+    """The expression in one frame, filtered against that of the previous one, `elapsed_s` earlier.
 
     Args:
         has_lids: whether the eyelids come from the precise models. Others flutter, and are followed slowly.
@@ -142,15 +154,22 @@ def measure_expression(
         teeth = float(lerp(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
         last = before.smile, before.pout, before.frown, before.surprise
         amounts = follow(last, amounts, _SLACK)
-    eyes = _openness(head, traits, before)
+    ratios = _compare_openings(head, traits)
+    narrow_s = 0.0
+    if ratios.max() < _BLINK + _REOPENS:
+        narrow_s = before.narrow_s + elapsed_s if before else _LONGEST_BLINK_S
+    is_lasting = narrow_s >= _LONGEST_BLINK_S and head.parsed_shut < _PARSED_SHUT
+    eyes = _openness(face, ratios, before, is_lasting)
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
-    gaze = _gaze(head, eyes, before, has_lids)
+    lowering = _measure_lowering(head, before, has_lids)
+    reopens = is_lasting and before is not None and before.eyes.max() <= SHUT < eyes.max()
+    gaze = _gaze(face, eyes, lowering, None if reopens else before, has_lids)
     smile, pout, frown, surprise = amounts.tolist()
-    squint = _squint(head, before, has_lids)
+    squint = _squint(head, parted, lowering, before, has_lids)
     if has_lids and before and _is_closing(face, before) and eyes.max() * (1 - squint) <= SHUT:
         eyes, squint = np.full(2, _DRAWN_OPENINGS[0]), before.squint
-    return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint)
+    return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint, narrow_s)
 
 
 def _is_closing(face: Face, before: Expression) -> bool:
@@ -168,8 +187,8 @@ def _furrow(head: Head) -> float:
     return float(depth * ramp(bare.min(), *_BARE))
 
 
-def _openness(head: Head, traits: FaceTraits, before: Expression | None) -> Array:
-    """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
+def _compare_openings(head: Head, traits: FaceTraits) -> Array:
+    """Each eye's opening as a share of the usual. Both move together unless they clearly differ."""
     face = head.face
     ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
     ratios = np.maximum(ratios, np.minimum(ratios / (1 - _SMILE_SQUINT * face.smile), 1))
@@ -177,22 +196,37 @@ def _openness(head: Head, traits: FaceTraits, before: Expression | None) -> Arra
     wink *= ramp(face.unit, *_WINK_UNIT_PX) * ramp(abs(face.yaw), *_WINK_YAW)
     if wink:  # the landmarks also take one of two closed eyes for open
         wink *= 1 - ramp(head.rate_shut(int(ratios.argmax())), *_PARSED_LOWERED)
-    ratios = lerp(ratios.mean(), ratios, wink)
+    return lerp(ratios.mean(), ratios, wink)
+
+
+def _openness(face: Face, ratios: Array, before: Expression | None, is_lasting: bool) -> Array:
+    """Shut and open, 0 and 1, are reached exactly.
+
+    Args:
+        is_lasting: whether the eyes have been narrow for longer than a blink, and don't look asleep.
+    """
     opened = np.interp(ratios, _FILMED_OPENINGS, _DRAWN_OPENINGS)
+    blink = lerp(_BLINK, _LOWERED_BLINK, max(_looks_down(before), is_lasting))
     if before is None:
-        return np.where(ratios < _BLINK, 0, opened)
-    blink = lerp(_BLINK, _LOWERED_BLINK, ramp(before.gaze[1], LOWERED_GAZE / 2, LOWERED_GAZE))
+        return np.where(ratios < blink + _REOPENS * is_lasting, 0, opened)
     opened[ratios < blink + _REOPENS * (before.eyes <= SHUT)] = 0
     slack = max(_SLACK, _LID_NOISE / face.unit)
     return np.where(opened % 1, follow(before.eyes, opened, slack), opened)
 
 
-def _squint(head: Head, before: Expression | None, has_lids: bool) -> float:
+def _looks_down(expression: Expression | None) -> float:
+    return ramp(expression.gaze[1] / LOWERED_GAZE, *_GAZE_DOWN) if expression else 0.0
+
+
+def _squint(head: Head, parted: bool, lowering: float, before: Expression | None, has_lids: bool) -> float:
     """The rough mesh leaves smiling eyes wide open, so the smile alone narrows those."""
     face = head.face
     opening = face.openings.max()
     was_shut = before is not None and before.squint == 1
-    is_laughing = face.smile > (_LAUGH_ENDS if was_shut else _LAUGH_BEGINS)
+    if was_shut:
+        is_laughing = face.smile > _LAUGH_ENDS and lowering < 1
+    else:
+        is_laughing = face.smile > _LAUGH_BEGINS and lowering < _LOOKS_DOWN and parted
     if is_laughing and opening < lerp(*_LAUGH_SHUTS, head.parsed_shut) + was_shut * _LAUGH_REOPENS:
         return 1.0
     squint = _NARROWEST_SQUINT * face.smile * (ramp(opening, *_SQUINTING) if has_lids else 1)
@@ -204,28 +238,30 @@ def _guess_lowering(shut: float, roll: float, yaw: float) -> float:
     return max(ramp(shut, *_PARSED_LOWERED), ramp(roll * yaw, *_BOWED))
 
 
-def _measure_lowering(head: Head, has_lids: bool) -> float:
+def _measure_lowering(head: Head, before: Expression | None, has_lids: bool) -> float:
     """The same for a face with a mesh."""
     face = head.face
-    shape = face.lid_height / (face.openings.mean() + 1e-3)
-    lowered = min(ramp(face.lid_height, *_LOWERED_LIDS), ramp(shape, *_LOWERED_SHAPE))
+    opening = face.openings.mean()
+    height = face.lid_height - _STAYS_LOWERED * _looks_down(before)
+    lowered = min(ramp(face.lid_height, *_LOWERED_LIDS), ramp(height / (opening + 1e-3), *_LOWERED_SHAPE))
     guessed = _guess_lowering(head.parsed_shut, face.roll, face.yaw)
     if not has_lids:
         lowered = ramp(lowered + guessed + ramp(face.pitch, *_NODDED), *_TWO_SIGNS)
     guessed = max(guessed, ramp(face.openings[face.near_side], *_LOWERED_PROFILE))
-    return float(lerp(guessed, lowered, ramp(abs(face.yaw), *_LIDS_YAW))) * ramp(face.smile, *_NO_LAUGH)
+    frontal = ramp(abs(face.yaw), *_LIDS_YAW)
+    squeezed = lerp(1, ramp(opening - height, *_RAISED_CHEEKS), frontal * has_lids)
+    return float(lerp(guessed, lowered, frontal) * (1 - squeezed * ramp(face.smile, *_LAUGH)))
 
 
-def _gaze(head: Head, eyes: Array, before: Expression | None, has_lids: bool) -> Array:
+def _gaze(face: Face, eyes: Array, lowering: float, before: Expression | None, has_lids: bool) -> Array:
     """Drawn eyes hold their gaze until it has clearly changed, as an animator's do."""
     if eyes.max() <= SHUT:
         return before.gaze if before else np.zeros(2)
-    face = head.face
     lids = face.lids
     spans = abs(lids[:, 0, 0] - lids[:, 8, 0]) + 1e-3
     offsets = (lids[:, 16] - (lids[:, 0] + lids[:, 8]) / 2) / np.column_stack([spans, face.eye_widths])
     right, down = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
-    lowered = _measure_lowering(head, has_lids) * (eyes.min() > SHUT)
+    lowered = lowering * (eyes.min() > SHUT)
     seen = np.array([right, lerp(min(down, 0), LOWERED_GAZE, lowered)])
     if before is None:
         return seen

@@ -74,13 +74,15 @@ def observe(
     elif seen.visibility.mesh.on:
         seen = replace(seen, eyes=EyePlaces.on_mesh(track.face))
     seen = replace(seen, replaced=replaced)
-    if not seen.visibility.mesh.on or (seen.traits and track.is_unchanged and not seen.replaced):
+    is_current = seen.traits and track.is_unchanged and not (seen.replaced or seen.expression.may_be_blink)
+    if is_current or not seen.visibility.mesh.on:
         return seen
     if seen.traits and seen.replaced:
         traits = hand_over_traits(seen.traits, head, seen.replaced)
     else:
         traits = update_traits(seen.traits, head)
-    expression = measure_expression(head, traits, seen.expression if seen.traits else None, track.is_precise)
+    before = seen.expression if seen.traits else None
+    expression = measure_expression(head, traits, before, track.is_precise, elapsed_s)
     return replace(seen, traits=traits, expression=expression)
 
 

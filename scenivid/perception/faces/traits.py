@@ -39,15 +39,22 @@ _GOOD_VIEW = (0.7, 0.9)  # the share of the mesh that nothing covers
 _CLEAR_VIEW = 0.6  # the `rate_view` from which a face can prove to be another person's
 _RESOLVED = (22, 42)  # the `Face.unit` at which creases show
 _IRIS_RESOLVED = (20, 32)  # the same for the colour of an iris
+_IRIS_SHOWS = (0.1, 0.2)  # the same for `Face.openings`; between narrower lids, it is mostly lashes
+_LENSES = (0.2, 0.5)  # `Head.lenses`
+_DARK_LENSES = (0.8, 0.55)  # `Head.parsed_eyes` behind them
+_THROUGH_LENSES = 0.2  # the weight of an iris behind any others, which may be tinted, and reflect
+_CLEARER = 2.0  # a face whose irises show this many times as well as they have is measured again
+_GLIMPSED = 0.02  # the `_rate_irises` below which their colour is unknown
 
 _FEATURES = (
-    ("eye_opening", "eye_tilt", "eye_apex", "lashes", "crease", "iris"),
+    ("eye_opening", "eye_tilt", "eye_apex", "lashes", "crease"),
     ("eye_shadow", "lids"),
     ("brow", "brow_thickness", "brow_height"),
     ("whiskers", "thin_moustache", "lips", "lipstick"),
     ("age",),
+    ("iris",),
 )
-"""The traits that need a bare eye, two bare eyes, bare brows, a bare mouth, and bare creases."""
+"""The traits that need a bare eye, two bare eyes, bare brows, a bare mouth, bare creases, and an iris."""
 _COVERED = 0.3  # the share of a feature's points from which it isn't bare
 _UNSEEN = 1e-3  # `FaceTraits.bare` then
 
@@ -170,7 +177,9 @@ PLAIN_TRAITS = FaceTraits(
 def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
     """The traits after one more frame, which counts for little in a blink, in a turn or if it is covered."""
     if before is not None and before.evidence >= _SETTLED:
-        return replace(before, evidence=0.0) if head.face.unit > _NEARER * before.unit else before
+        is_nearer = head.face.unit > _NEARER * before.unit
+        is_clearer = _rate_irises(head) > _CLEARER * max(before.bare[-1], _GLIMPSED)
+        return replace(before, evidence=0.0) if is_nearer or is_clearer else before
     usual = before.eye_opening if before else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
     weight = ramp(opened, *_GOOD_OPENING) * rate_view(head)
@@ -191,6 +200,13 @@ def average_traits(views: Sequence[FaceTraits], weights: Sequence[float] | Array
         for name in names
     }
     return replace(average_leaves(views, weights), **means)
+
+
+def complete_traits(known: FaceTraits, seen: FaceTraits | None) -> FaceTraits:
+    """Add the irises of a shot to the traits of a survey that has seen none, as behind sunglasses."""
+    if seen is None or known.bare[-1] >= _GLIMPSED or seen.bare[-1] < _GLIMPSED:
+        return known
+    return replace(known, iris=seen.iris)
 
 
 def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits:
@@ -243,14 +259,30 @@ def _measure(head: Head) -> FaceTraits:
     cover = Cover.find(head)
     eyes = [side for side, ring in enumerate(EYE_RINGS) if _is_bare(cover, ring)]
     has_creases = all(_is_bare(cover, path) for path in (*FOLDS, _FOREHEAD))
-    is_bare = bool(eyes), len(eyes) == 2, _is_bare(cover, BROWS), shows_mouth(cover), has_creases
+    has_eye = bool(eyes)
+    is_bare = has_eye, len(eyes) == 2, _is_bare(cover, BROWS), shows_mouth(cover), has_creases, has_eye
+    unshaded = _rate_unshaded(head)
+    bare = np.multiply(is_bare, (unshaded, unshaded, 1, 1, 1, _rate_irises(head))).clip(_UNSEEN)
     plain = {
         name: getattr(PLAIN_TRAITS, name)
         for names, shows in zip(_FEATURES, is_bare, strict=True)
         for name in names
         if not shows
     }
-    return replace(_measure_all(cover, eyes or [0, 1]), bare=np.where(is_bare, 1, _UNSEEN), **plain)
+    return replace(_measure_all(cover, eyes or [0, 1]), bare=bare, **plain)
+
+
+def _rate_unshaded(head: Head) -> float:
+    """0 if sunglasses hide the eyes, and 1 otherwise."""
+    return 1 - ramp(head.lenses, *_LENSES) * ramp(float(head.parsed_eyes.max()), *_DARK_LENSES)
+
+
+def _rate_irises(head: Head) -> float:
+    """How well their colour shows, 0..1."""
+    face = head.face
+    resolved = ramp(face.unit, *_IRIS_RESOLVED) * ramp(abs(face.yaw), *_GOOD_YAW)
+    lenses = lerp(1, _THROUGH_LENSES, ramp(head.lenses, *_LENSES)) * _rate_unshaded(head)
+    return float(resolved * lenses * ramp(face.openings.mean(), *_IRIS_SHOWS))
 
 
 def _measure_all(cover: Cover, eyes: list[int]) -> FaceTraits:
