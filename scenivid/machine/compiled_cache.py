@@ -19,6 +19,8 @@ from scenivid.machine.paths import cache_dir
 
 _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
+_LARGE_FILE_BYTES = 32 << 20
+"""Hashing a smaller file takes no noticeable time."""
 _CHECKSUM_BYTES = 4
 _NAME_LENGTH = 32
 """Hexadecimal digits of an entry's name."""
@@ -92,8 +94,25 @@ def file_stamp(file: Path) -> object:
     """Identify a large file without reading it. None if it is missing, which its reader then reports."""
     with suppress(OSError):
         status = file.stat()
-        return str(file.resolve()), status.st_size, status.st_mtime_ns
+        return str(file.resolve()), status.st_size, status.st_mtime_ns, status.st_ctime_ns
     return None
+
+
+def file_sha256(file: Path) -> str:
+    """The hexadecimal SHA-256 of a file. That of a large one is cached for as long as its stamp stays."""
+    if file.stat().st_size < _LARGE_FILE_BYTES:
+        return _hash_file(file)
+    name = entry_name("sha256", file_stamp(file))
+    if stored := model_cache().read(name):
+        return stored.decode()
+    digest = _hash_file(file)
+    model_cache().write(name, digest.encode())
+    return digest
+
+
+def _hash_file(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def _user_folders(kind: str) -> tuple[Path, ...]:

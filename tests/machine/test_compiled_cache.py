@@ -1,6 +1,7 @@
 """The cache of compiled models saves work, and never changes a result."""
 
 import errno
+import hashlib
 import os
 from pathlib import Path
 
@@ -96,3 +97,14 @@ def test_the_least_recently_used_entries_are_deleted(folder, monkeypatch):
     assert model_cache().read("a") == bytes(100)
     model_cache().write("c", bytes(100))
     assert sorted(entry.name for entry in folder.iterdir()) == ["a", "c"]
+
+
+def test_a_large_file_is_hashed_again_only_after_it_has_changed(tmp_path, monkeypatch):
+    monkeypatch.setattr(compiled_cache, "_LARGE_FILE_BYTES", 3)
+    path = tmp_path / "weights"
+    for content in (b"first", b"the second"):
+        path.write_bytes(content)
+        assert compiled_cache.file_sha256(path) == hashlib.sha256(content).hexdigest()
+        with monkeypatch.context() as patch:
+            patch.delattr(hashlib, "file_digest")
+            assert compiled_cache.file_sha256(path) == hashlib.sha256(content).hexdigest()

@@ -12,6 +12,7 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings, field_values
 from scenivid.errors import ScenividError
+from scenivid.machine.compiled_cache import file_sha256
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import card_of
@@ -149,8 +150,7 @@ def weights_digest(style: str) -> str | None:
 
 
 def file_digest(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()[:20]
+    return file_sha256(path)[:20]
 
 
 def list_images(folder: Path) -> list[os.DirEntry[str]]:
