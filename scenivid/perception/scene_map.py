@@ -31,6 +31,13 @@ _ALLOWED = (0.15, 0.5)
 """A ramp of its probability."""
 _NO_SKIN = (0.4, 0.7)
 """The same for a thing, over which no skin is allowed even beside a hand, since it holds that thing."""
+_ONLY_HAIR = (0.7, 0.9)
+"""The same for hair, since all of a strand is near the skin or the clothes on which it lies."""
+_TRUSTED = (0.1, 0.7)
+"""A ramp of the trust. A map that the flow has only jolted still decides."""
+_SUBJECTS = list(SceneClass)[1:]
+_DOUBT_OF_BACKGROUND = 0.9
+"""The share of its odds that a denied background loses. So a map that trails behind a figure invents none."""
 _PRESENT = 0.5
 _SMALL_FIGURE = (0.035, 0.015)
 """The share of the frame over which a figure becomes too small for the scene model."""
@@ -61,25 +68,28 @@ class SceneMap:
         lifeless = [SceneClass.BACKGROUND, SceneClass.THING]
         classes[lifeless] = classes[lifeless].sum(0)  # only the parser knows what somebody holds
         clothes = classes[SceneClass.CLOTHES]
-        clothes[:] = cv.morphologyEx(clothes, cv2.MORPH_CLOSE, square_kernel(_HOLE))
+        closed = cv.morphologyEx(clothes, cv2.MORPH_CLOSE, square_kernel(_HOLE))
+        clothes[:] = np.minimum(closed, clothes + self.classes[SceneClass.BACKGROUND])
         allowed = ramp(np.array([cv.dilate(one, square_kernel(_REACH)) for one in classes]), *_ALLOWED)
         allowed[SceneClass.SKIN] *= 1 - ramp(self.classes[SceneClass.THING], *_NO_SKIN)
-        return np.asarray(self.trust * (1 - allowed))
+        allowed[[SceneClass.SKIN, SceneClass.CLOTHES]] *= 1 - ramp(self.classes[SceneClass.HAIR], *_ONLY_HAIR)
+        return np.asarray(ramp(self.trust, *_TRUSTED) * (1 - allowed))
 
     def overrule(self, parts: Plane) -> Plane:
         """Correct the parser's probabilities for the whole frame, [K, H, W]."""
         size = parts.shape[1:]
-        in_charge = 1 - _find_small_figures(parts)
+        denied = (1 - _find_small_figures(parts)) * np.array([resize_linear(one, size) for one in self.denied])
         corrected = parts.copy()
         lost = np.zeros(size, np.float32)
-        for kind, members in PARSER_CLASSES.items():
-            denied = in_charge * resize_linear(self.denied[kind], size)
-            lost += denied * parts[members].sum(0)
-            corrected[members] *= 1 - denied
+        for kind in _SUBJECTS:
+            lost += denied[kind] * parts[PARSER_CLASSES[kind]].sum(0)
+            corrected[PARSER_CLASSES[kind]] *= 1 - denied[kind]
         claims = self.classes**2 * (1 - self.denied) + np.float32(1e-6)
         for (heir, *_), share in zip(PARSER_CLASSES.values(), claims / claims.sum(0), strict=True):
             corrected[heir] += lost * resize_linear(share, size)
-        return corrected
+        withdrawn = _DOUBT_OF_BACKGROUND * denied[SceneClass.BACKGROUND] * corrected[parser.BACKGROUND]
+        corrected[parser.BACKGROUND] -= withdrawn
+        return corrected / (1 - withdrawn)
 
 
 def map_size(matte_size: tuple[int, ...]) -> tuple[int, int]:

@@ -12,6 +12,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception import people_parser as parser
 from scenivid.perception.faces.colours import skin_colour
+from scenivid.perception.scene_map import SceneMap
 from scenivid.perception.scene_model import PARSER_CLASSES, SceneClass
 from scenivid.pixels import Clip
 from scenivid.stages.matte.stage import EstimateMatte
@@ -96,8 +97,14 @@ def test_what_has_the_colour_of_skin_is_what_the_scene_model_says(tone, known, s
     assert shot.at("animals") == pytest.approx(float(known == ANIMAL)) and shot.at("skin", (60, 120)) == 1
 
 
-def test_an_arm_that_the_parser_misses_is_skin():
-    assert Shot().film(*person(), (THING, skin_colour(8), BACKGROUND, SKIN)).at("skin") == 1
+@pytest.mark.parametrize(("parsed", "is_skin"), [(0.3, True), (0.01, False)])
+def test_an_arm_is_added_only_if_the_parser_sees_a_trace_of_it(parsed, is_skin):
+    parts = np.zeros((parser.MOUTH + 1, 16, 16), np.float32)
+    parts[parser.SKIN], parts[parser.BACKGROUND] = parsed, 1 - parsed
+    classes = np.zeros((len(SceneClass), 8, 8), np.float32)
+    classes[SKIN] = 1
+    corrected = SceneMap(classes, np.ones((8, 8), np.float32)).overrule(parts)
+    assert ((corrected[parser.SKIN] > 0.5) == is_skin).all() and np.allclose(corrected.sum(0), 1)
 
 
 def test_a_thing_that_nobody_holds_stays_in_the_background():

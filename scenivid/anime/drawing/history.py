@@ -59,6 +59,11 @@ _NEW_CEL = (0.8, 0.95)
 """The rise of the cel's share over which a figure has just been found."""
 _NEW_CEL_SIDE = 5
 """The least width of such a figure, in cells of four pixels."""
+_RELABELLED = (0.4, 0.8)
+_RELABELLED_SIDE = 3
+"""The same for the change of any layer that the scene model has corrected, and for the width of that area."""
+_RELABELLING = 0.3
+"""Share of the mattes' history that each frame then drops."""
 _FAINTEST_GHOST = 0.02
 """Slope of the lightness below which vanished detail is left to fade."""
 _GHOST_ON_CEL = 0.12
@@ -101,6 +106,8 @@ class Hold:
     """It is added to `Continuity.keep`."""
     shading: Value = 0.0
     """The coarse part of the change of `Surfaces.shadow`."""
+    relabelled: Value = 0.0
+    """From `find_relabelled`. There, the mattes aren't held."""
 
 
 _NO_HOLD = Hold()
@@ -132,6 +139,12 @@ def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
         return 0.0
     risen = ramp(shrink(Layers.of(now.mattes).cel - Layers.of(warped.mattes).cel, 2), *_NEW_CEL)
     return dilate(erode(risen, _NEW_CEL_SIDE), 2 * _NEW_CEL_SIDE + 1)
+
+
+def find_relabelled(now: Surfaces, warped: Surfaces) -> Field:
+    """1 on an area that the history has in another layer, at a coarse size. Borders don't count."""
+    changed = shrink(_rate_change(now.mattes, warped.mattes))
+    return dilate(erode(changed, _RELABELLED_SIDE), 2 * _RELABELLED_SIDE + 1)
 
 
 def review(
@@ -178,11 +191,12 @@ def stabilize(
     other_hue = square(now.hue.blue - warped.hue.blue) + square(now.hue.red - warped.hue.red)
     same_hue = falloff(other_hue / _CHANGED_HUE**2)
     keep = continuity.keep
+    keep_mattes = (keep + _HOLD_MATTES * hold.weight) * same_hue * (1 - _RELABELLING * hold.relabelled)
     blended = replace(
         _blend(now, history, keep + hold.weight),
         shadow=_blend_shadow(now, warped.shadow, continuity, hold),
         hue=_blend(now.hue, warped.hue, keep * same_hue),
-        mattes=_blend(now.mattes, warped.mattes, (keep + _HOLD_MATTES * hold.weight) * same_hue),
+        mattes=_blend(now.mattes, warped.mattes, keep_mattes),
         pen=map_leaves(
             maximum, _blend(now.pen, warped.pen, keep), _blend(now.pen, warped.pen, _KEEP_STROKES * keep)
         ),
@@ -215,6 +229,12 @@ def _follow_fade(history: Field, now: Field, continuity: Continuity) -> Field:
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:
     return map_leaves(lambda new, old: lerp(new, old, keep), now, history)
+
+
+@pointwise
+def _rate_change(now: tuple[Field, ...], warped: tuple[Field, ...]) -> Field:
+    cel, skin, hair = (abs(new - old) for new, old in zip(now, warped, strict=True))
+    return ramp(maximum(cel, maximum(skin, hair)), *_RELABELLED)
 
 
 @pointwise

@@ -1,7 +1,7 @@
 """Repaints the flat colours of skin and hair with each person's own paints, which `anime.paints` mixes.
 
-A pixel keeps its brightness relative to its surface, so shadows and details stay. Only what was filmed in
-about the person's colour is repainted, so a wrong matte doesn't turn a shirt or a handrail into skin.
+A pixel keeps its brightness relative to its surface, so shadows and details stay. The matte says what is
+repainted. Only what has a very different colour is spared, such as a ring on a hand or a ribbon in the hair.
 """
 
 from __future__ import annotations
@@ -42,6 +42,8 @@ class _Material:
     """The same for a pixel that is less red than the filmed colour, as necks and arms are."""
     warmth: float
     """The tint of the shadow, in `WARM_SHADOW`."""
+    other_hue: Range
+    """The difference from the filmed hue over which the paint ends."""
     darker: Range
     brighter: Range
     """Levels over which a pixel becomes something else."""
@@ -58,6 +60,7 @@ _SKIN = _Material(
     own_hue=0.35,
     own_sallow_hue=0.1,
     warmth=0.8,
+    other_hue=(0.08, 0.14),
     darker=(0.32, 0.12),
     brighter=(2.2, 3.2),
     paler=(1.1, 1.4),
@@ -71,14 +74,13 @@ _HAIR = _Material(
     own_hue=0.85,
     own_sallow_hue=0.85,
     warmth=0.1,
-    darker=(0.3, 0.1),
-    brighter=(2.2, 3.4),
-    paler=(1.5, 2.5),
+    other_hue=(0.22, 0.32),
+    darker=(0.15, 0.05),
+    brighter=(3.0, 4.5),
+    paler=(2.5, 3.5),
 )
 _FLARE = 0.04
 """Added to lumas before they are divided, so that noise in black hair isn't amplified."""
-_OTHER_HUE = (0.08, 0.14)
-"""The difference from the filmed hue over which the paint ends."""
 _COVERED = (0.25, 0.75)
 """The matte's level over which the paint becomes opaque."""
 _REDDER = (0.0, 0.02)
@@ -203,7 +205,7 @@ def _mix_coats(
         red = lerp(flat.hue.red, around.red, material.glossy) - filmed.hue.red
         # Skin and hair are paler where they are brighter. What gains in both is dyed, as an orange shirt is.
         dyed = maximum(flat.hue.saturation - filmed.hue.saturation, 0) * maximum(level - 1, 0)
-        same_hue = 1 - smoothstep(sqrt(square(blue) + square(red) + 1e-12) + dyed, *_OTHER_HUE)
+        same_hue = 1 - smoothstep(sqrt(square(blue) + square(red) + 1e-12) + dyed, *material.other_hue)
         same_level = 1 - ramp(level, *material.darker) - ramp(level, *material.brighter)
         same_level = same_level * (1 - ramp(surface / maximum(usual, paint.luma + _FLARE), *material.paler))
         cover = opacity * ramp(matte, *_COVERED) * same_hue * same_level
