@@ -78,7 +78,9 @@ class SceneMap:
     def overrule(self, parts: Plane) -> Plane:
         """Correct the parser's probabilities for the whole frame, [K, H, W]."""
         size = parts.shape[1:]
-        denied = (1 - _find_small_figures(parts)) * np.array([resize_linear(one, size) for one in self.denied])
+        denied = (1 - _find_small_figures(parts)) * np.array(
+            [resize_linear(one, size) for one in self.denied]
+        )
         corrected = parts.copy()
         lost = np.zeros(size, np.float32)
         for kind in _SUBJECTS:

@@ -17,6 +17,10 @@ _BY_COLOURS = (
     " them by their faces, run `scenivid weights fetch face-embedding`; --face-recognition off hides this"
     " note."
 )
+_BY_PARSER = (
+    "The scene model is missing, so the people parser works alone, and may paint food, clothes or furniture"
+    " as skin. To get it, run `scenivid weights fetch faces`."
+)
 _LOOKS = (
     "The person at {point} changes their {traits}, and each frame is drawn with the look that it shows. To"
     " draw one look throughout, choose it with --character."
@@ -34,6 +38,8 @@ def cast_people(
         survey = Surveyor(request.reader, request.settings, models, parser, scene).finish(request.job_folder)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
+        if survey.roster and plan.layered and scene is None:
+            request.notes.append(_BY_PARSER)
     if faces is not None:
         faces, survey = faces.assign_roles(survey, models, parser)
     has_paints = plan.layered and request.settings.auto_exposure == "on"
