@@ -10,6 +10,7 @@ from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.cast import Cast
 from scenivid.anime.faces.coverage import map_heads
 from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
@@ -146,7 +147,7 @@ def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studi
     for frame in range(12):
         turning = Actor(x=55 + 2 * (frame % 2), unit=20, presence=-10 if frame else 20)
         rig(studio.scene(turning, Actor(x=135, unit=24)))
-        doubtful, redrawn = map_heads(rig.people, rig.labels, (200, 200), NOBODY)
+        doubtful, redrawn, *_ = map_heads(Cast(rig.people, labels=rig.labels), (200, 200), NOBODY)
         assert (doubtful[45, 60], redrawn[45, 60], doubtful[95, 27]) == (0, 1, 0)
         levels.append(doubtful[45, 27])
     assert (levels[0], levels[-1]) == (0, 1) and np.diff(levels).max() < 0.5
@@ -156,7 +157,8 @@ def test_a_face_that_only_the_parser_finds_keeps_its_filmed_features(rig, studio
     rig(studio.scene(Actor(x=135, unit=24)))
     faces = np.zeros(NOBODY.size, np.float32)
     faces[35:55, 15:30] = faces[38:55, 60:75] = 1
-    doubtful, _ = map_heads(rig.people, rig.labels, (200, 200), replace(NOBODY, faces=faces))
+    cast = Cast(rig.people, labels=rig.labels)
+    doubtful, *_ = map_heads(cast, (200, 200), replace(NOBODY, faces=faces))
     assert (doubtful[45, 22], doubtful[45, 67], doubtful[90, 22]) == (1, 0, 0)
 
 
@@ -319,15 +321,19 @@ def test_a_head_keeps_its_eye_while_it_turns_beyond_the_mesh_and_back(rig, studi
     assert meshes >= {0, 1}
 
 
-@pytest.mark.parametrize("skin", SKINS)
-def test_a_kept_face_gets_back_the_eyes_and_the_mouth_that_the_paint_took(rig, studio, skin):
+def test_nothing_is_drawn_on_a_kept_face(rig, studio):
     rig.choices = None
-    scene = studio.scene(actor := replace(LARGE, skin=skin))
-    scene.result.luma[45:150, 60:140] = flat = scene.result.luma[100, 70]
-    image = draw(rig, scene)
-    for point in (*actor.face.eyes[:, 16], actor.face.points[13]):
-        assert around(scene.result.luma, point).min() < 0.6 * flat
-    assert not has_white(image, actor, 0)
+    rig(scene := studio.scene(LARGE))
+    assert np.array_equal(scene.result.luma, scene.source.luma)
+
+
+def test_a_kept_head_never_uncovers_the_drawn_face_beside_it(rig, studio):
+    rig(studio.scene(Actor(x=75, unit=24), Actor(x=130, unit=24)))
+    left = min(rig.people.persons, key=lambda person: person.place.centre[0])
+    cast = Cast(rig.people, {left.number: None}, labels=rig.labels)
+    doubtful, _, skin, kept = map_heads(cast, (200, 200), NOBODY)
+    assert (kept[48, 37], doubtful[48, 37], skin[48, 37]) == (1, 0, 0)
+    assert kept[48, 58] < 0.01 and skin[48, 58] > 0.99
 
 
 def test_rims_are_whole_even_if_the_filmed_ones_dont_show(rig, studio):

@@ -201,6 +201,22 @@ def test_a_role_is_painted_before_its_face_is_redrawn():
     assert shot.film(Figure(tone=7)).frame.paints.skin.opacity.max() > 0.9
 
 
+def test_a_kept_person_gets_no_paint_and_their_neighbour_does():
+    shot = Shot(choose=lambda _, person, __: None if person.place.centre[0] < 0.5 else CharacterChoices())
+    shot.film(Figure(80), Figure(240), frames=3)
+    change = np.abs(shot.draw() - shot.draw(painted=False))
+    assert change[[FACE_Y, HAND_Y], 80].max() < 0.01 and change[FACE_Y, 240].max() > 0.1
+
+
+def test_a_passing_spotlight_does_not_strip_the_paint():
+    shot = Shot().film(Figure(tone=7, shade=1))
+    spotlight = np.ones((*SIZE, 3), np.float32)
+    spotlight[36:84, 56:104] = 1, 1.5, 2.8
+    shot.film(Figure(tone=7, shade=1), light=lambda image: image * spotlight, frames=7)
+    (person,) = shot.stage.state().paints.persons.values()
+    assert person.target.opacity[0] == 0 and person.swatches.opacity[0] > 0.75
+
+
 def test_an_unsure_estimate_keeps_the_filmed_lightness():
     shot = Shot(margin=5).film(Figure(tone=4))
     assert abs((shot.face() - shot.draw(painted=False)[FACE_Y, 80]) @ LUMA) < 0.03

@@ -2,7 +2,7 @@
 
 The pen is as wide as a small eye, and it outlines shadows, while flat colours swallow beards and glasses.
 On and around skin, both therefore give way to the source's own detail. No face needs to be detected.
-With anime faces, limbs stay flat, and only the heads that get too little of a drawing give way.
+With anime faces, limbs stay flat, and only the heads that are kept or get too little of a drawing give way.
 """
 
 from __future__ import annotations
@@ -60,6 +60,10 @@ class Heads:
     doubtful: Field
     """Those on which too little is drawn to replace the filmed features."""
     redrawn: Field
+    skin: Value = 0.0
+    """The faces and necks of the redrawn ones."""
+    kept: Field | None = None
+    """Those of `--keep-face`, if there are any."""
 
 
 def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfaces, Field]:
@@ -77,10 +81,22 @@ def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfac
 
 
 def keep_features(
-    luma: Field, surfaces: Surfaces, source: Field, focus: Value, light: Light, amount: float
+    luma: Field,
+    surfaces: Surfaces,
+    source: Field,
+    focus: Value,
+    light: Light,
+    amount: float,
+    within: Field | None = None,
 ) -> tuple[Field, Surfaces]:
-    """Return the model's `luma` with the features of the `source` luma, and surfaces that spare them."""
+    """Return the model's `luma` with the features of the `source` luma, and surfaces that spare them.
+
+    Args:
+        within: a mask of the skin to which this applies, at any size.
+    """
     layers = Layers.of(surfaces.mattes)
+    if within is not None:
+        layers = replace(layers, skin=_intersect(layers.skin, within))
     window = FieldWindow.around(layers.skin, _REACH).for_double(luma)
     before = luma, surfaces.flatness, surfaces.pen.opacity
     after = _keep_features(*window.crop((before, layers, source, focus)), light, amount)
@@ -91,10 +107,13 @@ def keep_features(
 def keep_heads(
     luma: Field, surfaces: Surfaces, heads: Heads, source: Field, focus: Value, light: Light, amount: float
 ) -> tuple[Field, Surfaces]:
-    """As `keep_features`, but only for doubtful heads, with their hair. Blurred figures lose their ink."""
+    """As `keep_features`, for kept heads, and for doubtful ones with their hair. Blurred figures lose ink."""
+    if heads.kept is not None:
+        luma, surfaces = keep_features(luma, surfaces, source, focus, light, amount, heads.kept)
     cel = coarse_blur(Layers.of(surfaces.mattes).cel, _SURROUND)
+    focused = _find_focused(surfaces, focus, _PRESUMED_SHARP)
     flatness, opacity, kept = _spare_heads(
-        surfaces.flatness, surfaces.pen.opacity, cel, heads, _find_focused(surfaces, focus, _PRESUMED_SHARP)
+        surfaces.flatness, surfaces.pen.opacity, cel, heads.doubtful, heads.redrawn, focused
     )
     window = FieldWindow.around(kept, _REACH).for_double(luma)
     luma = window.paste(_restore_heads(*window.crop((luma, source, kept)), light, amount), luma)
@@ -140,6 +159,11 @@ _lightness = pointwise(to_lightness)
 
 
 @pointwise
+def _intersect(matte: Field, mask: Field) -> Field:
+    return matte * mask
+
+
+@pointwise
 def _spare(
     flatness: Field, opacity: Field, near_skin: Field, feature: Field, inside: Field, focus: Value
 ) -> tuple[Field, Field]:
@@ -154,11 +178,11 @@ def _remaining_share(figure: Field, distinct: Value = 0.0) -> Field:
 
 @pointwise
 def _spare_heads(
-    flatness: Field, opacity: Field, cel: Field, heads: Heads, focused: Field
+    flatness: Field, opacity: Field, cel: Field, doubtful: Field, redrawn: Field, focused: Field
 ) -> tuple[Field, Field, Field]:
     figure = ramp(cel, *_NEAR_SKIN)
-    sharp = _remaining_share(figure * (1 - focused) * (1 - heads.redrawn))
-    kept = figure * heads.doubtful
+    sharp = _remaining_share(figure * (1 - focused) * (1 - redrawn))
+    kept = figure * doubtful
     ink = lerp(1, _HEAD_INK, kept * ramp(cel, *_INSIDE_CEL))
     return sharp * flatness * lerp(1, _HEAD_FLATNESS, kept), sharp * opacity * ink, kept
 

@@ -49,3 +49,7 @@ class Cast:
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)
+
+    def is_kept(self, number: int) -> bool:
+        """Whether `--keep-face` leaves this person as `scene` draws them."""
+        return number in self.choices and self.choices[number] is None

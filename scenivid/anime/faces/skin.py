@@ -115,7 +115,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square_kernel(_SPILL * matte.grid.unit))
     cover = _cover(small, character, skin, around, tone)
     grid = cel.through(matte.grid.view.matrix)
-    if not cover.values.size:  # the face is kept, or its skin is outside the frame
+    if not cover.values.size:  # the head keeps its filmed features, or its skin is outside the frame
         cel.paint(grid.image(matte.traced), palette.line)
         return cel.clipped(Mask())
     cover.add(_find_highlights(small, matte, palette))

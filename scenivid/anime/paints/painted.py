@@ -67,4 +67,6 @@ class PersonPaints:
             _LIGHTENING_PER_S * elapsed_s + handed_over + np.abs(filmed - self.swatches.filmed).max(1) + 1e-9
         )
         paints = self.swatches.paints + step / np.maximum(step.mean(1) / allowed, 1)[:, None]
-        return replace(self, swatches=replace(fast, filmed=filmed, paints=paints, brightness=slow.brightness))
+        opacity = np.maximum(slow.opacity, fast.opacity)  # a passing spotlight must not strip the paint
+        swatches = replace(fast, filmed=filmed, paints=paints, brightness=slow.brightness, opacity=opacity)
+        return replace(self, swatches=swatches)

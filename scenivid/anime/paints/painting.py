@@ -166,6 +166,7 @@ class PaintMixer:
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
         if is_restyled:
             recast |= dict.fromkeys(cast.restyled, 1.0)
+        recast |= {number: 1.0 for number in persons if cast.is_kept(number)}
         persons = {
             number: one.settle(elapsed_s, max(handed_over, recast.get(number, 0)))
             for number, one in persons.items()
@@ -217,8 +218,9 @@ class PaintMixer:
         if known is not None:
             views += min(known.views, _SETTLED_VIEWS)
             colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
+        automatic = self.automatic and choices is not None  # a paint would flatten a kept face's features
         choices = choices or CharacterChoices()
-        target = mix_paints(head.filmed, colours, light, choices, self.automatic, complexion)
+        target = mix_paints(head.filmed, colours, light, choices, automatic, complexion)
         if not is_confirmed and not (known and known.target.opacity[0]):
             target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))

@@ -113,7 +113,7 @@ class Faces:
                 people.step,
                 role,
             )
-            if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
+            if character.redrawn.level:
                 faces[number] = head, character
         self.characters = characters
         return faces

@@ -57,6 +57,8 @@ class Label(IntEnum):
     """As `Head.mouth`."""
     BEARD = 11
     """As `Head.beard`."""
+    OWN_SKIN = 12
+    """The face and the neck, where they have the colour that the face has in this frame's light."""
 
 
 _REGIONS = slice(Label.EYE)
@@ -130,7 +132,9 @@ def fuse_labels(
         free -= grid.zone(*(head.to_head(other.points[:, :2]) for other in neighbours)) * (1 - inner)
     own = free * find_own_zone(head) if has_mesh else free
     hand, disputed = find_hands(head, hands, bare, inner, np.maximum(facial + bare, skin))
-    neck = (bare - hand).clip(0) * free * (1 - disputed) * _confirm_neck(head, bare, skin * (1 - facial))
+    in_gamut = rate_skin_colour(head)
+    neck = (bare - hand).clip(0) * free * (1 - disputed)
+    neck *= _confirm_neck(grid, in_gamut, bare, skin * (1 - facial))
     neck *= _find_attached(facial * own + facial_hair, bare, hand, grid)
     behind_hands = {
         Label.FACE: facial * own,
@@ -143,6 +147,7 @@ def fuse_labels(
         Label.BROW: head.plane(parser.BROW),
         Label.MOUTH: head.mouth,
         Label.BEARD: head.beard,
+        Label.OWN_SKIN: (facial * own + neck) * in_gamut * (1 - head.mouth),
     }
     planes = np.empty((len(Label), *hand.shape), np.float32)
     planes[Label.NECK], planes[Label.HAND] = neck, hand
@@ -152,10 +157,8 @@ def fuse_labels(
     return LabelMap(grid, planes, head.face.matrix, bool(hands))
 
 
-def _confirm_neck(head: Head, bare: Array, matte: Array) -> Array:
+def _confirm_neck(grid: HeadGrid, in_gamut: Array, bare: Array, matte: Array) -> Array:
     """1 where the coarser `matte` agrees with `bare` skin, or has some nearby in about the face's hue."""
-    grid = head.grid
-    in_gamut = rate_skin_colour(head)
     akin = ramp(blur_within(in_gamut, bare + np.float32(1e-3), _AKIN_SIGMA * grid.unit), *_AKIN)
     nearby = blur_within(matte, bare + np.float32(1e-3), _MATTE_SIGMA * grid.unit)
     possible = np.maximum(ramp(nearby, *_SOME_MATTE), ramp(grid.points[:, :1, 1], *_EARS))

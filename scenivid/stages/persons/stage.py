@@ -96,6 +96,8 @@ class FollowPersons(Stage):
         if part.skipped or not part.mattes:
             return with_state(part, self)
         heads = Heads(*split(self.backend.upload(head_maps)))
+        if not any(None in state.cast.choices.values() for state in states):
+            heads = replace(heads, kept=None)
         part = replace(part, heads=heads)
         if maps := [state.paints.map for state in states if state.paints.map]:
             planes = [state.paints.map.planes if state.paints.map else 0 * maps[0].planes for state in states]
@@ -129,7 +131,7 @@ class FollowPersons(Stage):
         matte = part.mattes[index] if part.mattes else None
         if canvas is None:
             self._state = state = PersonsState(cast)
-            return state, matte, map_heads(people, cast.labels, matte.size, matte) if matte else None
+            return state, matte, map_heads(cast, matte.size, matte) if matte else None
         before = self.state()
         if before is None or part.cuts[index]:
             before = self.first if before is None and self.first else PersonsState()
@@ -143,11 +145,7 @@ class FollowPersons(Stage):
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
             shown = shown.erase_false_skin(matte)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
-        return (
-            PersonsState(cast, shown),
-            matte,
-            map_heads(people, labels, canvas.size, matte) if matte else None,
-        )
+        return PersonsState(cast, shown), matte, map_heads(cast, canvas.size, matte) if matte else None
 
     def _ask(
         self, pts: Fraction, person: Person, everybody: Sequence[Person], before: Cast

@@ -96,6 +96,21 @@ def test_only_a_doubtful_head_keeps_a_lost_feature_and_its_silhouette_stays_bold
     assert abs(kept - plain)[..., 136:].max() < 1e-4
 
 
+def test_only_a_kept_face_gets_its_features_back_as_without_anime_faces():
+    discs = np.minimum(FROM_LEFT, FROM_RIGHT) < RADIUS
+    image, matte = two_discs(), matte_of(discs)
+    matte[1] = matte[0]
+    source = Drawing.from_rgb(image).luma.copy()
+    source[:, 50:53, 44:50] = source[:, 50:53, 172:178] = 0.1
+    left = matte_of(X < 128)[:1]
+    drawn, kept = (
+        layered(image, matte, source, heads=Heads(0 * left, 1 - left, kept=one)) for one in (None, left)
+    )
+    real = layered(image, matte, source, True)
+    assert kept[1, 51, 47] < drawn[1, 51, 47] - 0.1
+    assert abs(kept - real)[:, 40:88, 40:88].max() < 0.02 and abs(kept - drawn)[..., 150:].max() < 1e-4
+
+
 def test_a_blurred_figure_has_ink_only_if_its_face_is_redrawn():
     image, matte = two_discs(), matte_of(FROM_RIGHT < RADIUS)
     source = np.where(X < 128, image[1], cv2.GaussianBlur(image[1], (0, 0), 5))[None]
