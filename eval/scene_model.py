@@ -73,7 +73,9 @@ def load_labellers(decoder: Path, allow_bf16: bool) -> dict[str, Labeller]:
     """Both models, each at the size at which it sees a whole frame."""
     scene, parser = load_scene_model(fetch_published(DINO), allow_bf16, decoder), people_parser(allow_bf16)
     return {
-        "scene model": lambda rgb: _label(scene, rgb, network_size(*rgb.shape[:2])),
+        "scene model": lambda rgb: _label(
+            lambda x: scene(x)[: len(SceneClass)], rgb, network_size(*rgb.shape[:2])
+        ),
         "parser": lambda rgb: _label(
             lambda x: from_parser(parser(x)), rgb, parser_input_size(*rgb.shape[:2])
         ),

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from scenivid.effects.sky.layer import Sky, SkyState
     from scenivid.effects.sky.presence import Segmenter
     from scenivid.perception.people import PeopleModels
+    from scenivid.perception.scene_model import SceneModel
 
 
 @dataclass(frozen=True)
@@ -38,6 +39,8 @@ class LayerContext:
     """As in `Faces`."""
     later_frames: LaterFrames | None = None
     """As `later` in `Sky`."""
+    scene_model: SceneModel | None = None
+    """As `model` in `Pets`."""
 
 
 def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list[Layer]:

@@ -55,6 +55,7 @@ EFFECTS = (
         follows_motion=True,
     ),
     Effect("faces", "people.layer:Faces", arguments=("line_width", "face_models_note"), follows_motion=True),
+    Effect("faces", "pets:Pets", arguments=("scene_model",), follows_motion=True),
     Effect("glow", "light:Glow"),
     Effect("grade", "layers:Grading", Phase.TEXTURE),
     Effect(

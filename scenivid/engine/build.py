@@ -110,7 +110,7 @@ def build(request: Request) -> Chain:
         return _chain_without_model(request, plan, shots, resolved, rate_hz)
 
     faces = _chosen_faces(request, plan)
-    composite = composite_stage(request, plan, overlay, face_models_note)
+    composite = composite_stage(request, plan, overlay, landmarks, face_models_note)
     request.notes.extend(plan.notes)
     models = load_models(request, plan, style)
     resolved |= {

@@ -179,7 +179,11 @@ def persons_stage(
 
 
 def composite_stage(
-    request: Request, plan: Plan, keyframes: KeyframeRenderer | None, face_models_note: str | None
+    request: Request,
+    plan: Plan,
+    keyframes: KeyframeRenderer | None,
+    models: PeopleModels | None,
+    face_models_note: str | None,
 ) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
@@ -211,6 +215,7 @@ def composite_stage(
         face_models_note=face_models_note,
         later_frames=read_later_frames(request),
         device=str(request.device) if _is_on_cuda(request, plan) else None,
+        scene_model=host_scene(request, plan, models) if models and plan.layered else None,
     )
 
 

@@ -2,7 +2,7 @@
 
 The encoder is DINOv2's vision transformer (Oquab et al. 2023), frozen and without its last two blocks. The
 decoder mixes the features of three of its blocks over neighbouring patches, and predicts 2×2 cells for each
-patch. Widths are those of the weights.
+patch. A second, narrower decoder finds the eyes and noses of pets. Widths are those of the weights.
 """
 
 from __future__ import annotations
@@ -22,7 +22,9 @@ HEAD_WIDTH = 64
 EPSILON = 1e-6
 """Added to the variance in a layer normalisation."""
 MIXERS = ("mix1", "mix2")
-"""The decoder's residual blocks."""
+"""A decoder's residual blocks."""
+PET_PREFIX = "pets_"
+"""Begins the names of the second decoder's layers."""
 
 
 class DecoderOperations(SegmenterOperations, Protocol):
@@ -67,8 +69,11 @@ class SceneOperations(DecoderOperations, Protocol):
 
 
 def classify(op: SceneOperations, rgb: Any) -> Any:
-    """Map sRGB in 0..1, [1, 3, H, W], to the probabilities of K classes, [1, K, H/7, W/7]."""
-    return op.softmax(decode(op, encode(op, rgb)))
+    """Map sRGB in 0..1, [1, 3, H, W], to K classes and then 2 features of pets, [1, K + 2, H/7, W/7]."""
+    features = encode(op, rgb)
+    classes = op.softmax(decode(op, features))
+    pets = op.sigmoid(decode(op, features, PET_PREFIX))
+    return op.concatenate([classes, pets])
 
 
 def encode(op: SceneOperations, rgb: Any) -> Any:
@@ -84,14 +89,15 @@ def encode(op: SceneOperations, rgb: Any) -> Any:
     return op.concatenate(maps)
 
 
-def decode(op: DecoderOperations, features: Any) -> Any:
+def decode(op: DecoderOperations, features: Any, prefix: str = "") -> Any:
     """Map the result of `encode`, [N, 3 C, h, w], to logits, [N, K, 2 h, 2 w]."""
-    x = op.convolve("reduce", features)
-    for name in MIXERS:
+    x = op.convolve(f"{prefix}reduce", features)
+    for mixer in MIXERS:
+        name = prefix + mixer
         neighbours = op.convolve(f"{name}_depthwise", x)
         x = x + op.convolve(f"{name}_project", op.relu6(op.convolve(f"{name}_expand", neighbours)))
-    cells = op.relu6(op.shuffle(op.convolve("cells", x)))
-    return op.convolve("logits", cells)
+    cells = op.relu6(op.shuffle(op.convolve(f"{prefix}cells", x)))
+    return op.convolve(f"{prefix}logits", cells)
 
 
 def _transform(op: SceneOperations, name: str, tokens: Any) -> Any:

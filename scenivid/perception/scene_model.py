@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     import torch
 
 WEIGHTS = Path(__file__).parents[1] / "weights" / "scene_model.safetensors"
+PET_WEIGHTS = WEIGHTS.with_name("pet_features.safetensors")
 _PATCHES = 32 * 18
 """Number of patches in which the model sees a whole frame. Its time is about proportional to this."""
 
@@ -56,8 +57,13 @@ PARSER_CLASSES = {
 }
 """The people parser's classes that make up each class."""
 
+PET_EYE = len(SceneClass)
+PET_NOSE = PET_EYE + 1
+"""The channels after the classes: the share of each cell that a pet's open eye, or its nose, covers."""
+
 SceneModel = Callable[[Image], Image]
-"""From sRGB in 0..1, [h, w, 3] with multiples of `PATCH`, to each class's probability, [6, h/7, w/7]."""
+"""From sRGB in 0..1, [h, w, 3] with multiples of `PATCH`, to [8, h/7, w/7]: the probabilities of the six
+classes, `PET_EYE` and `PET_NOSE`."""
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:
@@ -78,7 +84,7 @@ def scene_model(
         DependencyError: OpenVINO isn't installed or doesn't load.
         CheckpointError: the decoder's weights are missing or damaged.
     """
-    return CompiledScene(classify, {**encoder, **read_weights(decoder)}, allow_bf16)
+    return CompiledScene(classify, {**encoder, **_read_decoders(decoder)}, allow_bf16)
 
 
 def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WEIGHTS) -> SceneModel:
@@ -93,10 +99,10 @@ def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WE
     """
 
     def build() -> Any:
-        return build_graph(classify, read_encoder(encoder, is_quantized=True) | read_weights(decoder))
+        return build_graph(classify, read_encoder(encoder, is_quantized=True) | _read_decoders(decoder))
 
     modules = scene_encoder, scene_graph, scene_layers, segmenter
-    files = [decoder, Path(__file__), *(Path(str(module.__file__)) for module in modules)]
+    files = [decoder, PET_WEIGHTS, Path(__file__), *(Path(str(module.__file__)) for module in modules)]
     return SceneRequest(compile_cached(build, compiler_settings(allow_bf16), files, file_stamp(encoder)))
 
 
@@ -106,9 +112,13 @@ def cuda_scene_model(
     """The same model on a GPU."""
     from scenivid.perception.scene_tensors import CudaScene
 
-    return CudaScene(encoder, decoder, device)
+    return CudaScene({**encoder, **read_weights(PET_WEIGHTS)}, decoder, device)
 
 
 def from_parser(parts: Image) -> Image:
     """Sum the people parser's probabilities, [K, h, w], to those of these classes, [6, h, w]."""
     return np.stack([parts[PARSER_CLASSES[one]].sum(0) for one in SceneClass])
+
+
+def _read_decoders(decoder: Path) -> dict[str, Image]:
+    return read_weights(PET_WEIGHTS) | read_weights(decoder)

@@ -29,9 +29,10 @@ class CudaScene(CudaNetwork, DecoderTensors):
         CheckpointError: the decoder's weights are missing or damaged.
     """
 
-    def __init__(self, encoder: Mapping[str, Image], decoder: Path, device: torch.device | str) -> None:
+    def __init__(self, arrays: Mapping[str, Image], decoder: Path, device: torch.device | str) -> None:
         super().__init__(decoder, device)
-        self._weights |= {name: torch.from_numpy(array).to(device) for name, array in encoder.items()}
+        others = {name: torch.from_numpy(array).to(device) for name, array in arrays.items()}
+        self._weights = others | self._weights
 
     def __call__(self, rgb: Image) -> Image:
         return self.run(lambda _, planes: classify(self, planes), as_planes(rgb))

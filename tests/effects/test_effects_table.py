@@ -31,4 +31,5 @@ def test_an_effect_is_off_by_default_and_its_layer_takes_its_arguments(effect):
 def test_released_effects_keep_the_order_in_which_journals_store_them():
     released = ["sky", "faces", "glow", "grade", "textures", "only"]
     ordered = sorted(EFFECTS, key=lambda effect: effect.phase.value)
-    assert [effect.name for effect in ordered if effect.name in released] == released
+    names = dict.fromkeys(effect.name for effect in ordered)  # `faces` turns on two layers
+    assert [name for name in names if name in released] == released

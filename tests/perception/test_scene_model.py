@@ -15,6 +15,8 @@ from scenivid.perception.scene_graph import CompiledScene
 from scenivid.perception.scene_layers import HEAD_WIDTH, PATCH, TAPS, encode
 from scenivid.perception.scene_model import (
     PARSER_CLASSES,
+    PET_NOSE,
+    PET_WEIGHTS,
     WEIGHTS,
     SceneClass,
     cuda_scene_model,
@@ -67,9 +69,10 @@ def encoder(published, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def decoder(tmp_path_factory):
-    """The built-in decoder, with only as many inputs as the narrow encoder has outputs."""
-    arrays = read_weights(WEIGHTS)
-    arrays["reduce.weight"] = arrays["reduce.weight"][:, : len(TAPS) * WIDTH].copy()
+    """The built-in decoders, with only as many inputs as the narrow encoder has outputs."""
+    arrays = read_weights(WEIGHTS) | read_weights(PET_WEIGHTS)
+    for name in "reduce.weight", "pets_reduce.weight":
+        arrays[name] = arrays[name][:, : len(TAPS) * WIDTH].copy()
     path = tmp_path_factory.mktemp("decoder") / "decoder.safetensors"
     save_file(arrays, path)
     return path
@@ -86,11 +89,11 @@ def image(rows, columns):
 
 @pytest.mark.parametrize(("rows", "columns"), [(1, 1), (7, 4), (2, 9)])
 def test_each_cell_gets_a_probability_of_each_class(model, rows, columns):
-    classes = model(image(rows, columns))
-    assert classes.shape == (len(SceneClass), 2 * rows, 2 * columns)
-    assert classes.dtype == np.float32
-    assert classes.min() >= 0
-    np.testing.assert_allclose(classes.sum(0), 1, atol=1e-5)
+    maps = model(image(rows, columns))
+    assert maps.shape == (PET_NOSE + 1, 2 * rows, 2 * columns)
+    assert maps.dtype == np.float32
+    assert 0 <= maps.min() <= maps.max() <= 1
+    np.testing.assert_allclose(maps[: len(SceneClass)].sum(0), 1, atol=1e-5)
 
 
 def test_a_result_depends_on_no_other_call(model):
@@ -123,8 +126,9 @@ def test_the_encoder_is_read_again_only_after_it_has_changed(published, decoder,
         load_scene_model(path, decoder=decoder)
 
 
-def test_the_built_in_decoder_takes_the_features_of_dinov2_small():
+def test_the_built_in_decoders_take_the_features_of_dinov2_small():
     assert read_weights(WEIGHTS)["reduce.weight"].shape[1] == len(TAPS) * 384
+    assert read_weights(PET_WEIGHTS)["pets_reduce.weight"].shape[1] == len(TAPS) * 384
 
 
 @pytest.mark.parametrize(

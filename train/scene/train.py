@@ -59,7 +59,7 @@ class Recipe:
 class TrainableDecoder(nn.Module, DecoderTensors):
     """The layers of `decode`."""
 
-    def __init__(self, features: int, width: int, cell_width: int) -> None:
+    def __init__(self, features: int, width: int, cell_width: int, outputs: int = len(SceneClass)) -> None:
         super().__init__()
         self.layers = nn.ModuleDict({"reduce": nn.Conv2d(features, width, 1)})
         for name in MIXERS:
@@ -67,7 +67,7 @@ class TrainableDecoder(nn.Module, DecoderTensors):
             self.layers[f"{name}_expand"] = nn.Conv2d(width, width, 1)
             self.layers[f"{name}_project"] = nn.Conv2d(width, width, 1)
         self.layers["cells"] = nn.Conv2d(width, cell_width * CELLS**2, 1)
-        self.layers["logits"] = nn.Conv2d(cell_width, len(SceneClass), 3, padding=1)
+        self.layers["logits"] = nn.Conv2d(cell_width, outputs, 3, padding=1)
         self.to(memory_format=torch.channels_last)
 
     def forward(self, features: Tensor) -> Tensor:
@@ -76,15 +76,15 @@ class TrainableDecoder(nn.Module, DecoderTensors):
     def convolve(self, name: str, x: Tensor, stride: int = 1) -> Tensor:
         return self.layers[name](x)
 
-    def export(self, path: Path, card: ModelCard) -> None:
+    def export(self, path: Path, card: ModelCard, prefix: str = "") -> None:
         """Write the weights as int8 with a scale for each output channel, and the biases as float16."""
         stored = {}
         for name, layer in self.layers.items():
             weight = layer.weight.detach().contiguous()
             scale = weight.abs().amax((1, 2, 3), keepdim=True) / 127
-            stored[f"{name}.weight"] = (weight / scale).round().to(torch.int8).contiguous()
-            stored[f"{name}.scale"] = scale.contiguous()
-            stored[f"{name}.bias"] = layer.bias.detach().half()
+            stored[f"{prefix}{name}.weight"] = (weight / scale).round().to(torch.int8).contiguous()
+            stored[f"{prefix}{name}.scale"] = scale.contiguous()
+            stored[f"{prefix}{name}.bias"] = layer.bias.detach().half()
         write_tensors(path, stored, card)
 
 

@@ -62,6 +62,7 @@ def identify_models(
         from scenivid.perception import scene_model
 
         files["scene-model"] = scene_model.WEIGHTS
+        files["pet-features"] = scene_model.PET_WEIGHTS
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from scenivid.effects.sky.fades import LaterFrames
     from scenivid.effects.sky.layer import SkyState
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+    from scenivid.perception.scene_model import SceneModel
     from scenivid.stages.batches import Batch
 
 _FULL_FROM = 0.5
@@ -85,6 +86,7 @@ class Composite(PooledStage):
         face_models_note: str | None = None,
         later_frames: LaterFrames | None = None,
         device: str | None = None,
+        scene_model: SceneModel | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -95,7 +97,7 @@ class Composite(PooledStage):
             pixel_aspect, outcomes: as in `Scene`.
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
-            first_sky, face_models_note, later_frames: as in `LayerContext`.
+            first_sky, face_models_note, later_frames, scene_model: as in `LayerContext`.
             device: the CUDA device on which the sky and the glow are drawn; None for the host.
 
         Raises:
@@ -103,7 +105,7 @@ class Composite(PooledStage):
             CheckpointError: a model can't be loaded.
         """
         context = LayerContext(
-            1.0 if ink is None else ink, consistency, first_sky, face_models_note, later_frames
+            1.0 if ink is None else ink, consistency, first_sky, face_models_note, later_frames, scene_model
         )
         self._drawing = create_layers(effects, Phase.DRAWING, context)
         self._textures = create_layers(effects, Phase.TEXTURE, context)

@@ -1,0 +1,1 @@
+"""The artwork of the eyes, noses and mouths of pets."""
