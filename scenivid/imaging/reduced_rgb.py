@@ -5,7 +5,8 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging import colour
-from scenivid.imaging.planes import Plane
+from scenivid.imaging.filters import to_uint8, weighted_sum
+from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.resampling import resize
 from scenivid.pixels import Clip, Pixels, StoredClip
 
@@ -19,6 +20,15 @@ def read_rgb(frame: Clip | StoredClip, size: tuple[int, int]) -> Plane:
     luma = colour.to_values(resize(frame.luma[0], size), luma_levels)
     chroma = np.stack([colour.to_values(resize(plane, size), chroma_levels) for plane in frame.chroma[0]])
     return colour.to_rgb(luma, chroma, colour.MATRICES[frame.layout.matrix], clamped=True)
+
+
+def read_luma(frame: Clip | StoredClip, size: tuple[int, int]) -> Grey:
+    """The luma of one frame in 0..255, [h, w]. A video's own luma saves the conversion of its colours."""
+    if isinstance(frame, Clip):
+        return to_uint8(weighted_sum(list(read_rgb(frame, size)), colour.LUMA))
+    stored, _ = colour.levels(frame.layout.full_range)
+    gain = 255 / stored.scale
+    return to_uint8(resize(frame.luma[0], size), gain, -gain * stored.offset)
 
 
 def resize_planes(image: Pixels, size: tuple[int, int]) -> Pixels:

@@ -16,7 +16,7 @@ from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.frame import Frame
-from scenivid.stages.overlays.cards import add_card
+from scenivid.stages.overlays.cards import add_card, is_plain
 from scenivid.stages.overlays.copying import copy_overlays
 from scenivid.stages.overlays.late import KeepLateCaptions
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
@@ -356,3 +356,13 @@ def test_the_light_is_metered_without_the_overlays():
     assert counted.gain < 0.8 * bare.gain
     for name in ("gain", "cooling", "key", "daylight"):
         assert getattr(ignored, name) == pytest.approx(getattr(bare, name), abs=0.02)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_luma_alone_never_rules_out_a_card(seed):
+    rng = np.random.default_rng(seed)
+    rgb = (rng.integers(30, 220, (3, 1, 1)) + rng.integers(-2, 3, (3, 96, 128))).astype(np.uint8)
+    rgb[:, : rng.integers(0, 25)] = rng.integers(0, 256, (3, 1, 1))
+    luma = np.rint(np.tensordot([0.299, 0.587, 0.114], rgb, 1)).astype(np.uint8)
+    assert is_plain(luma)
+    assert not is_plain(rng.integers(0, 256, luma.shape, np.uint8))

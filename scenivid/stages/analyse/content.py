@@ -8,10 +8,9 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.filters import to_uint8
-from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.reduced_rgb import read_luma, read_rgb
 from scenivid.perception.overlays import network_size
 from scenivid.pixels import Clip, StoredClip
 
@@ -35,15 +34,19 @@ class Content:
     reader: ContentReader
 
     @cached_property
-    def rgb(self) -> Grey:
-        """At the size of `overlays`, [3, h, w]. It has 8 bits, because several frames wait in the queues."""
-        return np.stack([to_uint8(plane) for plane in read_rgb(self.source, network_size(*self.reader.size))])
-
-    @cached_property
     def luma(self) -> Grey:
-        return np.asarray(cv.transform(cv.merge(list(self.rgb)), np.array([LUMA_709])))
+        """At the size of `overlays`. It has 8 bits, because several frames wait in the queues."""
+        return read_luma(self.source, self._size)
 
     @cached_property
     def overlays(self) -> Plane:
         """The probability of a caption or a logo, [h, w]."""
-        return self.reader.overlay_network(np.divide(self.rgb, 255, dtype=np.float32))
+        return self.reader.overlay_network(read_rgb(self.source, self._size))
+
+    def read_rgb(self) -> Grey:
+        """The colours at that size, [3, h, w]."""
+        return np.stack([to_uint8(plane) for plane in read_rgb(self.source, self._size)])
+
+    @property
+    def _size(self) -> tuple[int, int]:
+        return network_size(*self.reader.size)

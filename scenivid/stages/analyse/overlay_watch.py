@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.windows import find_window
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.analyse.frame_selection import FramePair, measure_worst_window
 
@@ -111,7 +112,8 @@ def _has_switched(strokes: _Strokes, pair: FramePair) -> bool:
     changed = strokes & (cv.absdiff(now, key) > _SWITCHED)
     if not changed.any():
         return False
-    warped = FlowSampler(pair.match().flow, strokes.shape).linear(key.astype(np.float32))
-    changed &= np.abs(now - warped) > _SWITCHED
-    excess = changed - np.float32(_MOST_MISALIGNED) * strokes
+    (warped,) = FlowSampler(pair.match().flow, strokes.shape).linear_planes([key.astype(np.float32)])
+    window = find_window(changed, max(_LETTER_WINDOW))
+    switched = changed[window] & (np.abs(now[window] - warped[window]) > _SWITCHED)
+    excess = switched - np.float32(_MOST_MISALIGNED) * strokes[window]
     return measure_worst_window(excess, _LETTER_WINDOW) > _LEAST_SWITCHED

@@ -21,6 +21,8 @@ from scenivid.stages.overlays.tracking import Overlays
 _SAMPLES = np.s_[:, ::8, ::8]
 _EVEN = 2.5
 """The difference from the card's colour that compression causes."""
+_EVEN_LUMA = 2 * _EVEN + 2
+"""The same from the median luma, which may differ as much from the card's. Both are rounded."""
 _CARD = (0.7, 0.8)
 """The share of a frame with that colour over which it becomes a card."""
 _UNCLIPPED = (15, 235)
@@ -32,6 +34,12 @@ _BACKGROUND = (14, 6)
 _LEAST_SUBJECT = 0.005
 _LEAST_UNKNOWN = 0.04
 """The share of the frame that makes a subject, and the same without a matte, when it may be a missed logo."""
+
+
+def is_plain(luma: Grey) -> bool:
+    """Whether a frame may be a card. For any other, `add_card` changes nothing and returns 0."""
+    samples = luma[_SAMPLES[1:]]
+    return bool(np.mean(np.abs(samples - np.median(samples)) < _EVEN_LUMA) >= _CARD[0])
 
 
 def add_card(

@@ -9,13 +9,14 @@ import numpy as np
 
 from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.overlays.cards import add_card
+from scenivid.stages.overlays.cards import add_card, is_plain
 from scenivid.stages.overlays.copying import Grade, copy_overlays
 from scenivid.stages.overlays.faces import find_faces
 from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
@@ -66,7 +67,7 @@ class FindOverlays(Stage):
             return None, None
         track = carry_overlays(before, content.luma, frame.choice.match.flow)
         if frame.skipped:  # the next frame's flow leads to the last drawing
-            overlays, card = add_card(track.overlays, before.card, content.rgb, *frame.mattes)
+            overlays, card = _add_card(track.overlays, before.card, content, *frame.mattes)
             self._state = replace(before, card=card)
             return overlays, None
         return self._finish(frame, 0, track, before, content)
@@ -82,7 +83,7 @@ class FindOverlays(Stage):
     ) -> _Found:
         """Add a card to a frame's overlays, and keep `track` as the state."""
         matte = part.mattes[index] if part.mattes else None
-        overlays, card = add_card(track.overlays, None if before is None else before.card, content.rgb, matte)
+        overlays, card = _add_card(track.overlays, None if before is None else before.card, content, matte)
         self._state = replace(track, card=card)
         return overlays, track.mark(matte.size) if matte else None
 
@@ -119,6 +120,15 @@ class KeepCaptions(Stage):
 def find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:
     """The faces that are drawn in a frame of a part."""
     return find_faces(part.casts[index] if part.casts else None, part.mattes[index] if part.mattes else None)
+
+
+def _add_card(
+    overlays: Overlays | None, earlier: float | None, content: Content, matte: Matte | None = None
+) -> tuple[Overlays | None, float]:
+    """`add_card`, which saves reading the colours of most frames."""
+    return (
+        add_card(overlays, earlier, content.read_rgb(), matte) if is_plain(content.luma) else (overlays, 0.0)
+    )
 
 
 def _with_overlays(part: Part, found: list[_Found]) -> Part:
