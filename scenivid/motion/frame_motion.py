@@ -32,7 +32,7 @@ class PlaneMotion:
     @cached_property
     def entered(self) -> Plane:
         """The share of each pixel that has entered at the edges, where no history is valid, [h, w]."""
-        return np.asarray(find_entered(np.moveaxis(self.flow, 2, 0), self.margins)[0])
+        return np.asarray(find_entered(self._components, self.margins)[0])
 
     def add_entered(self, earlier: Plane | None, size: tuple[int, ...]) -> Plane:
         """`entered` at a height and width, together with what had entered up to the previous frame."""
@@ -47,22 +47,28 @@ class PlaneMotion:
         if min(self.confidence.shape) < 8:  # too few samples
             return np.eye(3)
         measured = self.confidence if self.assumed is None else self.confidence * (1 - self.assumed)
-        return fit_camera(np.moveaxis(self.flow, 2, 0), measured + np.float32(0.003)).view
+        return fit_camera(self._components, measured + np.float32(0.003)).view
 
     def flow_at(self, size: tuple[int, ...]) -> tuple[Plane, Plane]:
         """The flow's u and v, resampled to a height and width and in pixels of that size."""
         u, v = (
             resize_linear(part * np.float32(size[axis] / part.shape[axis]), size)
-            for part, axis in zip(cv.split(self.flow), (1, 0), strict=True)
+            for part, axis in zip(self._components, (1, 0), strict=True)
         )
         return u, v
 
     def sample(self, points: Array, size: tuple[int, ...]) -> Array:
         """The flow at points of a frame of this height and width, in its pixels, [..., 2]."""
         scale = np.divide(self.flow.shape[:2], size)[::-1]
-        return np.asarray(sample_at(self.flow, (points + 0.5) * scale - 0.5) / scale)
+        places = (points + 0.5) * scale - 0.5
+        return np.asarray(np.stack([sample_at(part, places) for part in self._components], -1) / scale)
 
     def camera_flow(self, size: tuple[int, ...]) -> Plane:
         """The flow that the camera alone causes, as a fraction of the frame's sides, [*size, 2]."""
         points = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
         return np.asarray(cv.perspectiveTransform(points, self.camera) - points, np.float32)
+
+    @property
+    def _components(self) -> Plane:
+        """The flow as [2, h, w], which is how it is stored. OpenCV would copy all of `flow` in each call."""
+        return np.moveaxis(self.flow, 2, 0)

@@ -155,7 +155,9 @@ def _read_pattern(face: Face, source: Canvas, indices: Array = _PATTERN_POINTS) 
 def _average_bands(colours: Array, weights: Array) -> Array:
     if weights.mean() < _LEAST_AREA:
         return np.full((len(_BANDS), 3), np.nan)
+    colours, weights = colours[weights > 0], weights[weights > 0]
     order = np.argsort(colours @ LUMA, kind="stable")
     ranks = np.cumsum(weights[order], dtype=float) / weights.sum(dtype=float)
-    means = [np.average(colours[order], 0, np.diff(ranks.clip(*band), prepend=band[0])) for band in _BANDS]
-    return np.asarray(np.log(np.array(means) + _FLARE))
+    shares = np.array([np.diff(ranks.clip(*band), prepend=band[0]) for band in _BANDS])
+    means = np.einsum("bn,cn->bc", shares, colours[order].T.copy()) / shares.sum(1, keepdims=True)
+    return np.asarray(np.log(means + _FLARE))

@@ -37,9 +37,9 @@ class GridFlow:
         if flow is not None:
             to_frame = View.over((0, 0, *frame[::-1]), (flow.shape[0], flow.shape[1])).matrix
             to_flow = compose(invert(to_frame), grid.matrix)
-            sampled = warp_affine(flow, to_flow, grid.size)
-            for axis, out in enumerate((u, v)):
-                out += sampled[..., axis] * float(to_frame[axis, axis] * to_previous[axis, axis])
+            for axis, out in enumerate((u, v)):  # a flow is stored in planes, which OpenCV would interleave
+                sampled = warp_affine(flow[..., axis], to_flow, grid.size)
+                out += sampled * float(to_frame[axis, axis] * to_previous[axis, axis])
         return cls(grid, previous, u, v)
 
     def refine(self, now: Array, before: Array) -> GridFlow:

@@ -158,7 +158,7 @@ def _find_fixed(frame: Frame, back: Plane) -> Plane | None:
     if overlays is None or (surrounded := overlays.surround_fixed()) is None:
         return None
     fixed = np.divide(surrounded, 255, dtype=np.float32)
-    return mean3(np.maximum(fixed, FlowSampler(back, fixed.shape).linear(fixed)))
+    return mean3(np.maximum(fixed, FlowSampler(back, fixed.shape).linear_planes([fixed])[0]))
 
 
 def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> None:
@@ -217,8 +217,7 @@ def _subtract_flow(own: Plane, between: Plane) -> Plane:
     """The flow to the later drawing, from the flows of this frame and of that drawing to the earlier one."""
     onward = own - between
     for _ in range(_INVERSION_STEPS):
-        sampler = FlowSampler(onward, onward.shape[1:])
-        onward = own - np.stack([sampler.linear(part) for part in between])
+        onward = own - FlowSampler(onward, onward.shape[1:]).linear_planes(list(between))
     return onward
 
 

@@ -12,6 +12,7 @@ from scenivid.imaging.filters import fill_outlines
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.windows import find_window
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 from scenivid.stages.overlays.tracking import Overlays
@@ -82,10 +83,14 @@ def _measure_distances(face: HeadPlace, size: tuple[int, ...]) -> Plane:
 
 def _find_parsed(faces: Plane) -> Iterator[HeadPlace]:
     """The places of the faces in the parser's matte, which include those that no detector finds."""
-    _, _, boxes, _ = cv.connectedComponentsWithStats((faces > _LIKELY).view(np.uint8))
+    is_face = faces > _LIKELY
+    if not is_face.any():
+        return
+    rows, columns = find_window(is_face)
+    _, _, boxes, _ = cv.connectedComponentsWithStats(is_face[rows, columns].view(np.uint8))
     size = np.array(faces.shape[::-1])
     for box in boxes[1:][boxes[1:, cv2.CC_STAT_AREA] >= _LEAST_AREA]:
-        corner, sides = box[:2], box[2:4]
+        corner, sides = box[:2] + np.array([columns.start, rows.start]), box[2:4]
         yield HeadPlace((corner + sides / 2) / size, sides.max() / _FACE_UNITS / size)
 
 
