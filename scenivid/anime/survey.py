@@ -165,7 +165,7 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
         if seen.traits is not None:
             facial_hair = update_facial_hair(None, head, has_mesh, None, 0.0)
             shapes = seen.traits, facial_hair, update_rims(None, head, 0.0)
-        colours = filmed.estimate_colours(colour_estimator())
+        colours = frame.add_lit_skin(filmed, person, people.persons).estimate_colours(colour_estimator())
         place = person.place
         to_border = (np.minimum(place.centre, 1 - place.centre) / place.unit).min()
         view = FaceView(

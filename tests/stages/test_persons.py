@@ -208,13 +208,34 @@ def test_a_kept_person_gets_no_paint_and_their_neighbour_does():
     assert change[[FACE_Y, HAND_Y], 80].max() < 0.01 and change[FACE_Y, 240].max() > 0.1
 
 
-def test_a_passing_spotlight_does_not_strip_the_paint():
+@pytest.mark.parametrize("handover", [Handover(), Handover(1, 0)])
+def test_a_passing_spotlight_does_not_strip_the_paint(handover):
     shot = Shot().film(Figure(tone=7, shade=1))
     spotlight = np.ones((*SIZE, 3), np.float32)
     spotlight[36:84, 56:104] = 1, 1.5, 2.8
-    shot.film(Figure(tone=7, shade=1), light=lambda image: image * spotlight, frames=7)
+    shot.film(Figure(tone=7, shade=1), light=lambda image: image * spotlight, frames=5, handover=handover)
     (person,) = shot.stage.state().paints.persons.values()
     assert person.target.opacity[0] == 0 and person.swatches.opacity[0] > 0.75
+
+
+@pytest.mark.parametrize("beam", [(1, 1.3, 2.2), (2.2, 2.4, 2.6)], ids=["blue", "white"])
+def test_a_face_in_a_spotlight_has_the_paint_of_the_skin_outside_it(beam):
+    figure = Figure(tone=8, shade=1)
+    shot = Shot(roles=[Role(Complexion(8.0))]).film(figure)
+    spotlight = np.ones((*SIZE, 3), np.float32)
+    spotlight[36:84, 56:104] = beam
+    shot.film(figure, light=lambda image: image * spotlight)
+    assert np.abs(shot.face() - shot.draw()[HAND_Y, 80]).max() > 0.2  # this tracker parses no head
+    shot.frame = replace(shot.frame, paints=replace(shot.frame.paints, certain=shot.masks[2:3]))
+    assert np.abs(shot.face() - shot.draw()[HAND_Y, 80]).max() < 0.04
+
+
+def test_a_face_in_the_shade_gets_the_tone_of_its_sunlit_arm():
+    shaded = Figure(tone=2, shade=0.3)
+    plain, sunlit = (
+        Shot().film(replace(shaded, hand=hand)).face() @ LUMA for hand in (None, tuple(skin_colour(2)))
+    )
+    assert plain < 0.55 and sunlit > 0.68
 
 
 def test_an_unsure_estimate_keeps_the_filmed_lightness():
@@ -377,6 +398,11 @@ def test_a_preview_takes_over_the_persons_of_the_run_and_adds_the_choices():
         first=run.stage.state().for_preview(), choose=lambda *_: CharacterChoices(hair=(1, 0, 0))
     ).film(away)
     assert np.abs(preview.face() - run.face()).max() < 0.01 and preview.draw()[HAIR_Y, LIT_X, 0] > 0.9
+
+
+def test_a_preview_takes_over_no_paint_for_a_kept_face():
+    first = Shot().film(Figure()).stage.state().for_preview()
+    assert not Shot(first=first, choose=lambda *_: None).film(Figure()).frame.paints.skin.opacity.any()
 
 
 def test_two_heads_that_touch_keep_their_paints_between_searches():

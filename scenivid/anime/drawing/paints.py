@@ -120,6 +120,8 @@ class Paints:
     """The logarithm of the gain that would expose their faces well; one pixel."""
     doubtful: Value = 0.0
     """As in `Heads`. There, a paint merges no tones, since they are all that shows a beard or a smile."""
+    certain: Value = 0.0
+    """`Heads.skin`. It is painted in any light, so that a spotlight doesn't part a face from its neck."""
 
     @classmethod
     def of(cls, planes: Field, underexposure: Field) -> Paints:
@@ -164,7 +166,16 @@ def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: 
     layers = Layers.of(surfaces.mattes)
     gain, hue = _dye_clothes(relit.hue, surfaces.lit, surfaces.hue, layers, skin, paints.clothes)
     coats, hue = _mix_coats(
-        small, hue, surfaces.lit, surfaces.hue, layers, skin, hair, light.colour, paints.doubtful
+        small,
+        hue,
+        surfaces.lit,
+        surfaces.hue,
+        layers,
+        skin,
+        hair,
+        light.colour,
+        paints.doubtful,
+        paints.certain,
     )
     return Tone(_apply_coats(flat.luma, relit.luma, gain, coats, paints.doubtful), hue)
 
@@ -195,10 +206,12 @@ def _mix_coats(
     hair: _Swatch,
     coloured: Field,
     doubtful: Value,
+    certain: Value,
 ) -> tuple[tuple[_Coat, ...], Hue]:
     surface = to_luma(lit) + _FLARE
     coats = []
-    for material, matte, (opacity, filmed, paint) in (_HAIR, layers.hair, hair), (_SKIN, layers.skin, skin):
+    parts = (_HAIR, layers.hair, hair, 0.0), (_SKIN, layers.skin, skin, certain)
+    for material, matte, (opacity, filmed, paint), sure in parts:
         usual = filmed.luma + _FLARE
         level = (flat.luma + _FLARE) / usual
         blue = lerp(flat.hue.blue, around.blue, material.glossy) - filmed.hue.blue
@@ -206,13 +219,15 @@ def _mix_coats(
         # Skin and hair are paler where they are brighter. What gains in both is dyed, as an orange shirt is.
         dyed = maximum(flat.hue.saturation - filmed.hue.saturation, 0) * maximum(level - 1, 0)
         same_hue = 1 - smoothstep(sqrt(square(blue) + square(red) + 1e-12) + dyed, *material.other_hue)
-        same_level = 1 - ramp(level, *material.darker) - ramp(level, *material.brighter)
+        is_lit = 1 - ramp(level, *material.darker)
+        same_level = is_lit - ramp(level, *material.brighter)
         same_level = same_level * (1 - ramp(surface / maximum(usual, paint.luma + _FLARE), *material.paler))
-        cover = opacity * ramp(matte, *_COVERED) * same_hue * same_level
+        cover = opacity * ramp(matte, *_COVERED) * lerp(same_hue * same_level, is_lit, sure)
 
         base = usual * lerp(clip(surface / usual, *material.same_paint), 1, doubtful)
+        base = lerp(base, maximum(base, surface), sure)
         warmth = material.warmth * coloured * ramp((flat.luma + _FLARE) / base, 1, material.shadow[1])
-        own = lerp(material.own_sallow_hue, material.own_hue, ramp(red, *_REDDER))
+        own = lerp(material.own_sallow_hue, material.own_hue, ramp(red, *_REDDER)) * lerp(1, same_hue, sure)
         hue = Hue(
             lerp(hue.blue, paint.hue.blue + own * blue + warmth * WARM_SHADOW.blue, cover),
             lerp(hue.red, paint.hue.red + own * red + warmth * WARM_SHADOW.red, cover),

@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, TONES, PersonColours, head_view
+from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, TONES, LitSkin, PersonColours, head_view
 from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import Head
@@ -56,6 +56,7 @@ class FilmedHead:
     """`Cover.share`."""
     covered_crop: Array
     """`crop` as it was filmed."""
+    lit_skin: LitSkin = LitSkin()
 
     def estimate_colours(self, model: Callable[[Array], PersonColours]) -> PersonColours:
         """Painting a cover out can mislead the model too, so skin that may be dark gets the darker tone."""
@@ -63,7 +64,8 @@ class FilmedHead:
         may_be_dark = ramp(colours.tone, *_MAY_BE_DARK)
         darker = max(model(self.covered_crop).tone - colours.tone, 0) if self.covered and may_be_dark else 0
         tone = min(colours.tone + may_be_dark * (darker + _COVER_BIAS * self.covered), float(TONES[-1]))
-        return replace(colours, tone=tone, tone_margin=colours.tone_margin + ramp(self.face.unit, *_BLURRED))
+        margin = colours.tone_margin + ramp(self.face.unit, *_BLURRED)
+        return replace(colours, tone=tone, tone_margin=margin, lit_skin=self.lit_skin)
 
 
 def measure_head(head: Head, matte: Matte) -> FilmedHead | None:

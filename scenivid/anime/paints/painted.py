@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.anime.paints.palette import Swatches
+from scenivid.imaging.geometry import lerp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.colours import PersonColours
@@ -52,6 +53,10 @@ class PersonPaints:
         )
         return replace(self, swatches=swatches, target=target)
 
+    def remove(self) -> PersonPaints:
+        """Stop painting at once."""
+        return replace(self, swatches=replace(self.swatches, opacity=np.zeros(2)))
+
     def settle(self, elapsed_s: float, handed_over: float) -> PersonPaints:
         """Move the swatches towards their target, by at least the share `handed_over`."""
         slow, fast = (
@@ -67,6 +72,8 @@ class PersonPaints:
             _LIGHTENING_PER_S * elapsed_s + handed_over + np.abs(filmed - self.swatches.filmed).max(1) + 1e-9
         )
         paints = self.swatches.paints + step / np.maximum(step.mean(1) / allowed, 1)[:, None]
-        opacity = np.maximum(slow.opacity, fast.opacity)  # a passing spotlight must not strip the paint
+        # A spotlight looks like a transition, and must not strip the paint as it passes.
+        fading = lerp(self.swatches.opacity, self.target.opacity, approach_share(elapsed_s, _PAINT_S))
+        opacity = np.maximum(fading, fast.opacity)
         swatches = replace(fast, filmed=filmed, paints=paints, brightness=slow.brightness, opacity=opacity)
         return replace(self, swatches=swatches)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -11,6 +11,7 @@ import numpy as np
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.paints.heads import FilmedHead, measure_head
+from scenivid.anime.paints.lit_skin import measure_lit_skin
 from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PersonPaints
 from scenivid.anime.paints.palette import Complexion, SceneLight, mix_paints
@@ -23,7 +24,7 @@ from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
-from scenivid.perception.person import HeadPlace
+from scenivid.perception.person import HeadPlace, Person
 from scenivid.perception.scene_model import SceneClass
 from scenivid.pixels import Clip, StoredClip
 
@@ -60,8 +61,19 @@ class SourceFrame:
         return cls(clip, canvas, matte, coarse)
 
     @cached_property
+    def rgb(self) -> Plane:
+        """On the grid of the matte."""
+        return read_rgb(self.clip, self.matte.size)
+
+    @cached_property
     def light(self) -> SceneLight:
-        return SceneLight.meter(read_rgb(self.clip, self.matte.size), self.matte)
+        return SceneLight.meter(self.rgb, self.matte)
+
+    def add_lit_skin(self, head: FilmedHead, person: Person, everybody: Sequence[Person]) -> FilmedHead:
+        """Add what the body of a person shows to the measurement of their head."""
+        others = [one.place for one in everybody if one.number != person.number]
+        lit_skin = measure_lit_skin(self.rgb, self.matte.skin, head.filmed[0], person.place, others)
+        return replace(head, lit_skin=lit_skin)
 
 
 @dataclass(frozen=True, eq=False)
@@ -166,11 +178,11 @@ class PaintMixer:
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
         if is_restyled:
             recast |= dict.fromkeys(cast.restyled, 1.0)
-        recast |= {number: 1.0 for number in persons if cast.is_kept(number)}
         persons = {
             number: one.settle(elapsed_s, max(handed_over, recast.get(number, 0)))
             for number, one in persons.items()
         }
+        persons |= {number: one.remove() for number, one in persons.items() if cast.is_kept(number)}
         if moved.map is None or not persons:
             return self._map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over, is_restyled)
@@ -190,7 +202,7 @@ class PaintMixer:
         return {
             person.number: self._observe(
                 known.get(person.number),
-                head,
+                frame.add_lit_skin(head, person, cast.people.persons),
                 person.place,
                 frame.light,
                 cast.choices[person.number],
@@ -230,6 +242,8 @@ class PaintMixer:
 
 def _adopt(person: PersonPaints, cast: Cast, number: int, frame: SourceFrame) -> PersonPaints:
     """Apply the user's choices to a person whom a preview takes over."""
+    if cast.is_kept(number):
+        return person.remove()
     choices = cast.choices.get(number)
     if choices is None or not (choices.skin or choices.hair):
         return person

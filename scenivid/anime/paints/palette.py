@@ -50,6 +50,11 @@ _SHARED_ERROR = 0.3
 """The share of the margin that remains however many views agree, because they share the model's errors."""
 _DIM = (1.5, 3.0)
 """The steps by which skin is filmed darker than it is estimated, over which the margin may shrink."""
+_OFTEN_LIT = (0.1, 0.35)
+"""A ramp of `LitSkin.weight`. A passing arm or beam is in few of a person's views."""
+_LIGHT_SKIN = (5.5, 4.5)
+_BY_DAY = (0.7, 0.95)
+"""The estimated tone and the `Light.daylight` over which it counts. A spotlight makes any skin pale."""
 _HAIR_GAINS = (1.0, 2.0)
 """The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
 _DARK_CLASSES = [list(Hair).index(one) for one in (Hair.BLACK, Hair.DARK_BROWN)]
@@ -186,7 +191,7 @@ def decide_complexion(
     trust = ramp(as_filmed - colours.tone, *_DIM) * (1 - ramp(colours.tone, *_DARK))
     remaining = float(lerp(1, max(1 / max(agreeing, 1), _SHARED_ERROR), trust))
     colours = replace(colours, tone_margin=remaining * colours.tone_margin)
-    tones = [_choose_tone(filmed[0], scene.gain, colours) for filmed, scene in balanced]
+    tones = [_choose_tone(filmed[0], scene, colours) for filmed, scene in balanced]
     complexion = Complexion(float(np.average(tones, weights=weights)))
     if not (hair_weights := np.multiply(weights, [view.hair_shows for view in views])).any():
         return complexion
@@ -211,9 +216,9 @@ def mix_paints(
     """
     balanced = scene.neutralize(filmed)
     skin = balanced[0]
-    own = known or Complexion(_choose_tone(skin, scene.gain, colours))
+    own = known or Complexion(_choose_tone(skin, scene, colours))
     tone = own.tone
-    level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
+    level = float(_find_best_luma(skin, scene, colours) / (skin_colour(tone) @ LUMA)) + 1e-3
     cast = _measure_cast(skin, tone)
     cast_size = float(np.linalg.norm(cast - cast.mean()))
     intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
@@ -237,14 +242,24 @@ def mix_paints(
     )
 
 
-def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
-    """The darkest of several limits, since lightening dark skin is the worse error. `gain` is the scene's."""
+def _choose_tone(filmed: Array, scene: SceneLight, colours: PersonColours) -> float:
+    """The darkest of several limits, since lightening dark skin is the worse error."""
+    gain = scene.gain
     as_filmed = float(np.interp(-filmed @ LUMA, -_SKIN_PAINTS @ LUMA, TONES))
     restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, as_filmed)
-    filled = apparent_tone(_FILL[1] * gain * filmed)
+    best_lit = _find_best_luma(filmed, scene, colours)
+    filled = apparent_tone(np.full(3, gain * max(_FILL[1] * filmed @ LUMA, best_lit)))
     share = _MOST_FILMED * ramp(colours.tone, *_DARK)
     guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), share))
     return max(guarded, restored, filled)
+
+
+def _find_best_luma(face: Array, scene: SceneLight, colours: PersonColours) -> float:
+    """The luma of a person's best-lit skin, which is the face's unless all signs say that it is shaded."""
+    lit = colours.lit_skin
+    trust = ramp(lit.weight, *_OFTEN_LIT) * ramp(colours.tone, *_LIGHT_SKIN) * ramp(scene.daylight, *_BY_DAY)
+    luma = float(face @ LUMA)
+    return luma + trust * max(lit.luma - luma, 0)
 
 
 def _measure_cast(skin: Array, tone: float) -> Array:

@@ -66,6 +66,19 @@ HAIR_COLOURS = {
 }
 
 
+@dataclass(frozen=True)
+class LitSkin:
+    """A person's skin that is lit far better than their face. The mean of several views is one too."""
+
+    weight: float = 0.0
+    """How clearly there is any, 0..1."""
+    weighted_luma: float = 0.0
+
+    @property
+    def luma(self) -> float:
+        return self.weighted_luma / (self.weight + 1e-9)
+
+
 @dataclass(frozen=True, eq=False)
 class PersonColours:
     """What one person's skin and hair would look like in good, neutral light."""
@@ -76,6 +89,8 @@ class PersonColours:
     """The uncertainty of `tone`: by how many steps the skin may be darker."""
     hair_probabilities: Array
     """For each class of `Hair`, [10]."""
+    lit_skin: LitSkin = LitSkin()
+    """The model sees only the head, and leaves this empty."""
 
     def blend(self, other: PersonColours, share: float) -> PersonColours:
         """Add another estimate of one person. Frames share their errors, so the margin doesn't shrink."""

@@ -103,7 +103,7 @@ class FollowPersons(Stage):
             planes = [state.paints.map.planes if state.paints.map else 0 * maps[0].planes for state in states]
             underexposure = [state.paints.underexposure for state in states]
             paints = Paints.of(*map(self.backend.upload, (planes, underexposure)))
-            part = replace(part, paints=replace(paints, doubtful=heads.doubtful))
+            part = replace(part, paints=replace(paints, doubtful=heads.doubtful, certain=heads.skin))
         return with_state(part, self)
 
     def _track(self, part: Part, index: int, motion: PlaneMotion | None) -> _Tracked:
