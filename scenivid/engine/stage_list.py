@@ -224,6 +224,11 @@ def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
     return people_parser.people_parser(_parses_in_bf16(request, plan))
 
 
+def host_overlays(request: Request, plan: Plan) -> overlays.OverlayNetwork:
+    """The overlay network on the CPU."""
+    return overlays.overlay_network(_parses_in_bf16(request, plan))
+
+
 def host_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
     """The scene model on the CPU; None if its encoder is missing."""
     encoder = models.files.get(DINO.name)
@@ -240,7 +245,7 @@ def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel
 def _content_reader(request: Request, plan: Plan) -> ContentReader:
     if _is_on_cuda(request, plan):
         return ContentReader(plan.format.size, overlays.cuda_overlay_network(request.device))
-    return ContentReader(plan.format.size, overlays.overlay_network())
+    return ContentReader(plan.format.size, host_overlays(request, plan))
 
 
 def _overlay_grade(request: Request) -> Grade | None:

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import cpu_settings, import_openvino
+from scenivid.machine.openvino_import import cpu_settings, has_bf16, import_openvino
 from scenivid.perception import overlay_layers, segmenter
 from scenivid.perception.overlay_layers import LEVELS, find_overlays
 from scenivid.perception.segmenter import Graph, Image, read_weights, require_openvino
@@ -40,14 +40,17 @@ def network_size(height: int, width: int) -> tuple[int, int]:
 
 
 @cache
-def overlay_network() -> OverlayNetwork:
+def overlay_network(allow_bf16: bool = False) -> OverlayNetwork:
     """The network on the CPU. Deterministic, one thread per call; calls may be concurrent.
+
+    Args:
+        allow_bf16: compute in bf16 instead of float32 if the processor has it, which saves a third.
 
     Raises:
         DependencyError: OpenVINO isn't installed or doesn't load.
         CheckpointError: the weights are missing or damaged.
     """
-    return CompiledOverlayNetwork(WEIGHTS)
+    return CompiledOverlayNetwork(WEIGHTS, allow_bf16)
 
 
 def cuda_overlay_network(device: torch.device | str) -> OverlayNetwork:
@@ -65,9 +68,10 @@ def cuda_overlay_network(device: torch.device | str) -> OverlayNetwork:
 class CompiledOverlayNetwork:
     """An `OverlayNetwork` that runs these weights with OpenVINO. It keeps the buffers of the latest size."""
 
-    def __init__(self, weights: Path) -> None:
+    def __init__(self, weights: Path, allow_bf16: bool = False) -> None:
         require_openvino("Keeping captions")
         self._weights = weights
+        self._allow_bf16 = allow_bf16
         self._arrays = read_weights(weights)
         self._requests: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
@@ -93,7 +97,8 @@ class CompiledOverlayNetwork:
             self._weights,
             *(Path(one) for one in (__file__, overlay_layers.__file__, segmenter.__file__)),
         ]
-        return compile_cached(build, cpu_settings(bf16=False, threads=Threads(1, 1, 1)), files, size)
+        settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
+        return compile_cached(build, settings, files, size)
 
 
 def _pad_and_quantize(rgb: Image) -> NDArray[np.uint8]:

@@ -13,7 +13,7 @@ from scenivid.imaging.geometry import Array
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
 from scenivid.perception.faces.appearance import Appearance
-from scenivid.perception.faces.detection import is_worth_searching, search_frame
+from scenivid.perception.faces.detection import FaceDetection, is_worth_searching, search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, Head, parse_head
@@ -114,14 +114,17 @@ class PeopleTracker:
         matte: Matte | None,
         handover: Handover,
         overlays: Array | None = None,
+        detections: list[FaceDetection] | None = None,
     ) -> People:
         """The people after one more frame, which has square pixels.
 
-        `motion` leads to the previous frame, and `overlays` is as in `Matte`.
+        `motion` leads to the previous frame, and `overlays` is as in `Matte`. `detections` is the result of
+        `search_frame`, if the caller already has it.
         """
         now = before.advance_clock(time_s)
-        is_due = is_worth_searching(matte, before.frames)
-        detections = search_frame(self.models, source, before.frames) if is_due else []
+        if detections is None:
+            is_due = is_worth_searching(matte, before.frames)
+            detections = search_frame(self.models, source, before.frames) if is_due else []
         tracks = [
             one.track.expire() if handover.content or one.replaced else one.track
             for one in before.faces.values()

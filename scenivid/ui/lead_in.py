@@ -26,7 +26,7 @@ from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
-from scenivid.engine.stage_list import host_parser, host_scene
+from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -175,7 +175,8 @@ class LeadIn:
             self.close()
             self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
             scene = host_scene(request, plan, models)
-            self._surveyors[key] = Surveyor(reader, request.settings, models, parser, scene)
+            overlays = host_overlays(request, plan)
+            self._surveyors[key] = Surveyor(reader, request.settings, models, parser, overlays, scene)
         surveyor = self._surveyors[key]
         return surveyor.survey if deadline is None else surveyor.advance(deadline)
 

@@ -112,3 +112,10 @@ def test_the_network_on_the_device_agrees_with_openvino(monkeypatch):
     with cuda.use():
         probability = cuda_overlay_network(cuda.device)(rgb)
     np.testing.assert_allclose(probability, overlay_network()(rgb), atol=1e-3)
+
+
+def test_bf16_finds_the_same_strokes():
+    rgb = planes(footage(), letters())
+    exact, fast = (overlay_network(allow_bf16)(rgb) for allow_bf16 in (False, True))
+    assert exact.max() > 0.9
+    assert np.abs(fast - exact).max() < 0.1  # bf16 has 8 bits, and the sigmoid is steep at a stroke's edge

@@ -9,7 +9,7 @@ from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
-from scenivid.engine.stage_list import host_parser, host_scene
+from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.perception.people import PeopleModels
 
 _BY_COLOURS = (
@@ -35,7 +35,9 @@ def cast_people(
     survey = request.shot.survey or Survey()
     if request.reader is not None and can_survey(request.reader):
         scene = host_scene(request, plan, models)
-        survey = Surveyor(request.reader, request.settings, models, parser, scene).finish(request.job_folder)
+        overlays = host_overlays(request, plan)
+        surveyor = Surveyor(request.reader, request.settings, models, parser, overlays, scene)
+        survey = surveyor.finish(request.job_folder)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
         if survey.roster and plan.layered and scene is None:

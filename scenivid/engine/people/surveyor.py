@@ -10,6 +10,7 @@ import time
 from collections.abc import Generator
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 from math import ceil, inf
 from pathlib import Path
 
@@ -20,16 +21,19 @@ from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import CheckpointError
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.planes import cv
+from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.imaging.resampling import resize
 from scenivid.machine import atomic
 from scenivid.motion.handover import Handover
+from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.labels.labeller import Labeller, Labels
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
-from scenivid.perception.overlays import overlay_network
+from scenivid.perception.overlays import OverlayNetwork
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.people_tracker import People, PeopleTracker
+from scenivid.perception.scene_layers import PATCH
 from scenivid.perception.scene_map import SceneMap
 from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip
@@ -48,6 +52,10 @@ _LEAST_SPACING = 3
 """Closer frames would add nothing, even in the shortest clip."""
 _MOST_FACES = 6
 """The largest faces of a frame that are measured, which bounds the time for a crowd."""
+_CLOSE_UP = 0.005
+_SCENE_SCALE = 0.7
+"""A square of one head unit, as a share of the frame, from which the scene model's input shrinks by this
+factor. That halves its time. A smaller head would lose its hair, and get the background's colour."""
 _FILE = "survey.states"
 _log = logging.getLogger(__name__)
 
@@ -66,11 +74,13 @@ class Surveyor:
         settings: StylizeSettings,
         models: PeopleModels,
         parser: Parser,
+        overlay_network: OverlayNetwork,
         scene_model: SceneModel | None = None,
     ) -> None:
         """`source` is one that `can_survey`, as in `read_frames`."""
         self._source = source
         self._settings = settings
+        self._overlay_network = overlay_network
         self._scene_model = scene_model
         self._tracker = PeopleTracker(models, parser, most_faces=_MOST_FACES)
         frames = source.info.frames or 0
@@ -155,16 +165,25 @@ class Surveyor:
     def _view_frame(self, clip: Clip) -> list[FaceView]:
         time_s = float(clip.pts[0] - self._source.info.start)
         canvas = Canvas.of(clip)
+        if not (detections := search_frame(self._tracker.models, canvas, 0)):
+            return []
         height, width = size = parser_input_size(*canvas.size)
-        content = ContentReader(canvas.size, overlay_network()).read(clip)
+        content = ContentReader(canvas.size, self._overlay_network).read(clip)
         overlays = track_overlays(None, content.luma, content.overlays, None).mark((height // 2, width // 2))
-        people = self._tracker.track(People(), canvas, time_s, None, None, Handover(), overlays)
+        people = self._tracker.track(People(), canvas, time_s, None, None, Handover(), overlays, detections)
         if not people.persons:
             return []
         classes = self._tracker.parser(cv.merge(list(read_rgb(clip, size))))
-        scene = self._scene_model and SceneMap.observe(self._scene_model, clip, classes.shape[1:])
+        model = self._scene_model
+        if model and min(one.place.unit.prod() for one in people.persons) > _CLOSE_UP:
+            model = partial(_look_coarsely, model)
+        scene = model and SceneMap.observe(model, clip, classes.shape[1:])
         planes = matte_planes(scene.overrule(classes) if scene else classes)
         parsed = replace(Matte(*planes), overlays=overlays, scene=scene)
         _, matte = Labeller().label(Labels(), people, canvas, parsed, None)
         assert matte is not None
         return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)
+
+
+def _look_coarsely(model: SceneModel, rgb: Plane) -> Plane:
+    return model(resize(rgb, tuple(PATCH * ceil(_SCENE_SCALE * side / PATCH) for side in rgb.shape[:2])))
