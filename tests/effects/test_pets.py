@@ -22,6 +22,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX, to_planes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
+from scenivid.perception.scene_layers import PATCH
 from scenivid.perception.scene_map import SceneMap
 from scenivid.perception.scene_model import PET_EYE, PET_NOSE, SceneClass
 
@@ -172,6 +173,20 @@ def test_a_pad_beside_a_head_is_not_a_second_nose():
     assert not painted(frames[:, 150:]).any()
 
 
+def test_a_doubtful_third_eye_is_not_drawn():
+    def model(rgb):
+        """Unsure of blue eyes from afar, but sure in a close-up."""
+        maps = Model()(rgb)
+        is_blue = cv2.resize(np.float32(rgb[..., 2] > 0.6), maps.shape[:0:-1], interpolation=cv2.INTER_AREA)
+        return maps * (1 - 0.3 * (is_blue > 0) * (len(rgb) > 8 * PATCH))
+
+    (scene,) = shot([Pet()])
+    rgb = cv2.ellipse(scene.source.read(), (130, 172), EYE_RADII, 0, 0, 360, BLUE, cv2.FILLED)
+    (frame,) = render([replace(scene, source=canvas(rgb))], Pets(1.0, model))
+    assert painted(left_eye(frame)).any()
+    assert not painted(frame[150:]).any()
+
+
 def test_a_sleeping_pet_gets_no_eyes():
     assert not painted(render(shot([Pet(is_shut=True)] * 3))).any()
 
@@ -180,6 +195,17 @@ def test_a_blink_shuts_the_eyes_and_they_open_again():
     frames = render(shot([Pet()] * 3 + [Pet(is_shut=True)] * 4 + [Pet()] * 4))
     assert not painted(left_eye(frames[4:7])).any()
     assert count_catchlights(left_eye(frames[-1])) == 1
+
+
+def test_a_lost_eye_does_not_return_on_a_close_up_alone():
+    def model(rgb):
+        """Only the first search sees the eyes."""
+        return Model()(rgb) * (len(rgb) == 8 * PATCH or not layer.state()[0].features)
+
+    layer = Pets(1.0, model)
+    frames = render(shot([Pet()] + [Pet(is_shut=True)] * 3 + [Pet()] * 3), layer)
+    assert painted(left_eye(frames[0])).any()
+    assert not painted(left_eye(frames[-1])).any()
 
 
 @pytest.mark.parametrize("flow_gain", [1.0, 0.5], ids=["right flow", "lagging flow"])

@@ -26,7 +26,7 @@ LIKELY = 0.65
 _SURE = 0.96
 """The confidence that any other feature needs."""
 _SMALLEST_RADIUS = {PET_EYE: 3.0, PET_NOSE: 5.0}
-"""Of a new feature, in pixels. A smaller one has no room for an iris or for nostrils."""
+"""In pixels. A smaller feature has no room for an iris or for nostrils."""
 _HEAD_RADII = 9
 """The distance, in radii of a feature, within which others belong to its head."""
 _MOST_ANIMALS = 3
@@ -37,8 +37,13 @@ _SEARCH_MARGIN = 0.06
 """Around an animal, as a share of its size."""
 _ANIMAL_PATCHES = 18 * 18
 _HEAD_PATCHES = 13 * 13
-_CANDIDATE = 0.3
-"""The value from which a place in the search gets a close-up."""
+_CANDIDATE = 0.6
+"""The value from which a place in the search gets a close-up. Only the search sees enough of the head to tell
+an eye from a dark corner of the mouth."""
+_THIRD_EYE = 0.9
+"""The same beside two known eyes. Such an eye must be another animal's."""
+_NOSE_MARGIN = 1.3
+"""The factor on the first close-up of a nose. One that is too close takes a nostril for the nose."""
 _MOST_CANDIDATES = 6
 """For each animal and kind of feature."""
 _CLOSE_SIDE = 8 * PATCH
@@ -103,6 +108,10 @@ class Sighting:
     confidence: float
     """0..1."""
 
+    def reaches(self, confidence: float) -> bool:
+        """Whether it has this confidence, and is large enough to be drawn."""
+        return self.confidence >= confidence and self.outline.radius >= _SMALLEST_RADIUS[self.kind]
+
 
 Check = Callable[[Outline], bool]
 """Whether a feature may be there."""
@@ -143,8 +152,7 @@ def find_new(
         is_complete = sum(outline.shares_head(one.outline) for one in found) >= HEAD_FEATURES
         if not is_complete and not any(map(outline.shares_head, searched)):
             searched.append(outline)
-            reach = _HEAD_RADII * outline.radius
-            confirm(np.concatenate([outline.centre - reach, outline.centre + reach]), _HEAD_PATCHES, LIKELY)
+            confirm(_head_box(outline), _HEAD_PATCHES, LIKELY)
     return found[len(known) :]
 
 
@@ -164,24 +172,36 @@ def measure(model: SceneModel, frame: Canvas, kind: int, near: Outline) -> Sight
     return Sighting(kind, outline, confidence) if outline.overlaps(near) else None
 
 
+def fits_head(model: SceneModel, frame: Canvas, seen: Sighting) -> bool:
+    """Whether a search of the whole head finds this feature too."""
+    candidates = _search(model, frame, _head_box(seen.outline), _HEAD_PATCHES)
+    return any(one.kind == seen.kind and one.outline.overlaps(seen.outline) for one in candidates)
+
+
+def _head_box(outline: Outline) -> Array:
+    reach = _HEAD_RADII * outline.radius
+    return np.concatenate([outline.centre - reach, outline.centre + reach])
+
+
 def _has_room(new: Sighting, known: list[Sighting]) -> bool:
     """Whether its place is free. A nose also needs an eye that has none, as pads and mouths resemble it."""
     if any(new.outline.overlaps(one.outline) for one in known):
         return False
     eyes = [one.outline for one in known if one.kind == PET_EYE and one.outline.shares_head(new.outline)]
+    if new.kind == PET_EYE:
+        return len(eyes) < 2 or new.confidence >= _THIRD_EYE
     noses = [one.outline for one in known if one.kind == PET_NOSE]
-    return new.kind == PET_EYE or any(not any(map(eye.shares_head, noses)) for eye in eyes)
+    return any(not any(map(eye.shares_head, noses)) for eye in eyes)
 
 
 def _look_closely(
     model: SceneModel, frame: Canvas, candidate: Sighting, confidence: float
 ) -> Sighting | None:
     """The feature, if it reaches this confidence. The first close-up only finds the size of the second."""
-    rough = measure(model, frame, candidate.kind, candidate.outline)
+    radius = candidate.outline.radius * (_NOSE_MARGIN if candidate.kind == PET_NOSE else 1)
+    rough = measure(model, frame, candidate.kind, Outline.circle(candidate.outline.centre, radius))
     seen = rough and measure(model, frame, candidate.kind, rough.outline)
-    if seen is None or seen.confidence < confidence or seen.outline.radius < _SMALLEST_RADIUS[seen.kind]:
-        return None
-    return seen
+    return seen if seen and seen.reaches(confidence) else None
 
 
 def _search(model: SceneModel, frame: Canvas, box: Array, patches: int) -> list[Sighting]:
@@ -193,7 +213,7 @@ def _search(model: SceneModel, frame: Canvas, box: Array, patches: int) -> list[
     cells = View.over(box, (maps.shape[1], maps.shape[2]))
     found = []
     for kind in PET_EYE, PET_NOSE:
-        count, parts = cv.connectedComponents((maps[kind] > _CANDIDATE).view(np.uint8), connectivity=4)
+        count, parts = cv.connectedComponents((maps[kind] > _CANDIDATE / 2).view(np.uint8), connectivity=4)
         candidates = []
         for part in range(1, count):
             weights = maps[kind] * (parts == part)
@@ -201,7 +221,7 @@ def _search(model: SceneModel, frame: Canvas, box: Array, patches: int) -> list[
             radius = cells.scale * math.sqrt(weights.sum() / np.pi)
             candidates.append(Sighting(kind, Outline.circle(centre, radius), float(weights.max())))
         found += sorted(candidates, key=lambda one: -one.confidence)[:_MOST_CANDIDATES]
-    return found
+    return [one for one in found if one.confidence >= _CANDIDATE]
 
 
 def _trace(inside: Plane, luma: Plane) -> Array:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, replace
 
 import cv2
@@ -44,7 +45,7 @@ _REACH = 6
 _TURN_SHARE = 0.5
 """The share of the flow's rotation and zoom that is followed. Much of it comes from the jaw and the ears."""
 _MOST_GROWTH = 1.6
-"""The factor on a feature's length beyond which a measurement includes something else, such as a marking."""
+"""If an unchanged feature is measured this much longer, the outline includes a marking of the fur."""
 _REPEATED_WEIGHT = 0.4
 """The weight of a measurement of an unchanged image, which differs from the last one only by noise."""
 _SLACK = 0.06
@@ -192,8 +193,8 @@ def _update(
     if not has_changed and measured_s < (_RETRY_S if feature.missing_s else _MEASURE_S):
         return replace(feature, measured_s=measured_s, missing_s=missing_s if feature.missing_s else 0.0)
     seen = measure(model, frame, feature.kind, feature.measured)
-    longest = _MOST_GROWTH * feature.measured.radius
-    if seen is None or seen.confidence < LIKELY or seen.outline.radius > longest:
+    longest = math.inf if has_changed else _MOST_GROWTH * feature.measured.radius
+    if seen is None or not seen.reaches(LIKELY) or seen.outline.radius > longest:
         # A feature that looks as it did is still there, whatever the model says.
         is_visible = feature.is_visible and not has_changed
         return replace(feature, is_visible=is_visible, measured_s=0.0, missing_s=missing_s)
