@@ -268,6 +268,26 @@ def test_pixels_that_are_not_square_get_the_same_eyes():
     ).sum()
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_arbitrary_detections_and_flow_leave_a_valid_frame(seed):
+    rng = np.random.default_rng(seed)
+
+    def model(rgb):
+        coarse = np.float32(rng.random((*rng.integers(4, 9, 2), PET_NOSE + 1)) > 0.7)
+        return np.moveaxis(
+            cv2.resize(coarse, (rgb.shape[1] // 7, len(rgb) // 7), interpolation=cv2.INTER_NEAREST), 2, 0
+        ).copy()
+
+    scenes = shot([Pet(shift=rng.uniform(-150, 150), noise=0.1) for _ in range(16)], flow_gain=0.3)
+    subsampled = [
+        replace(one, result=replace(one.result, chroma=one.result.chroma[:, ::2, ::2].copy()))
+        for one in scenes
+    ]
+    frames = render(subsampled, Pets(1.0, model))
+    assert painted(frames).any()
+    assert np.isfinite(frames).all()
+
+
 ACTION = [Pet(shift=index, is_shut=index in (4, 5), noise=0.02) for index in range(12)]
 
 

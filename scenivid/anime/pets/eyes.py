@@ -18,7 +18,7 @@ _OPENING = 0.82
 """The size of what is inside the rim, relative to the outline."""
 _LID = 0.11
 """By this share of the eye's half height, the upper rim is thicker and the lower one thinner."""
-_IRIS_LUMA = ((0.0, 0.15, 0.4, 0.7), (0.24, 0.33, 0.6, 0.8))
+_IRIS_LUMA = ((0.0, 0.15, 0.4, 0.7), (0.19, 0.29, 0.6, 0.8))
 """Filmed and drawn."""
 _IRIS_SATURATION = 1.5
 _DARK_IRIS = (0.42, 0.24, 0.14)
@@ -89,7 +89,7 @@ def measure_eye(rgb: Array, outline: Array) -> EyeLook:
     vivid = iris_luma + _IRIS_SATURATION * (filmed - iris_luma)
     drawn_luma = float(np.interp(iris_luma, *_IRIS_LUMA))
     _, green, blue = filmed.tolist()
-    shows_hue = ramp(iris_luma + max(green - blue, 0), *_SHOWS_HUE)
+    shows_hue = ramp(iris_luma + 3 * max(green - blue, 0), *_SHOWS_HUE)
     iris = lerp(with_luma(_DARK_IRIS, drawn_luma), with_luma(vivid, drawn_luma), shows_hue)
     return EyeLook(iris, *_measure_pupil(luma, outline, iris_luma))
 

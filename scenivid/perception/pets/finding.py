@@ -218,7 +218,7 @@ def _search(model: SceneModel, frame: Canvas, box: Array, patches: int) -> list[
         for part in range(1, count):
             weights = maps[kind] * (parts == part)
             centre = map_points(cells.matrix, _measure_moments(weights)[0])
-            radius = cells.scale * math.sqrt(weights.sum() / np.pi)
+            radius = cells.scale * math.sqrt(weights.sum() / weights.max() / np.pi)
             candidates.append(Sighting(kind, Outline.circle(centre, radius), float(weights.max())))
         found += sorted(candidates, key=lambda one: -one.confidence)[:_MOST_CANDIDATES]
     return [one for one in found if one.confidence >= _CANDIDATE]

@@ -20,6 +20,7 @@ from scenivid.perception.pets.finding import (
     Outline,
     Sighting,
     find_new,
+    fits_head,
     measure,
 )
 from scenivid.perception.scene_model import PET_NOSE, SceneModel
@@ -194,7 +195,9 @@ def _update(
         return replace(feature, measured_s=measured_s, missing_s=missing_s if feature.missing_s else 0.0)
     seen = measure(model, frame, feature.kind, feature.measured)
     longest = math.inf if has_changed else _MOST_GROWTH * feature.measured.radius
-    if seen is None or not seen.reaches(LIKELY) or seen.outline.radius > longest:
+    is_found = seen is not None and seen.reaches(LIKELY) and seen.outline.radius <= longest
+    # A hidden eye may have drifted to a place that looks like one in a close-up.
+    if seen is None or not is_found or not (feature.is_visible or fits_head(model, frame, seen)):
         # A feature that looks as it did is still there, whatever the model says.
         is_visible = feature.is_visible and not has_changed
         return replace(feature, is_visible=is_visible, measured_s=0.0, missing_s=missing_s)
