@@ -44,7 +44,7 @@ _LENSES = (0.2, 0.5)  # `Head.lenses`
 _DARK_LENSES = (0.8, 0.55)  # `Head.parsed_eyes` behind them
 _THROUGH_LENSES = 0.2  # the weight of an iris behind any others, which may be tinted, and reflect
 _CLEARER = 2.0  # a face whose irises show this many times as well as they have is measured again
-_GLIMPSED = 0.02  # the `_rate_irises` below which their colour is unknown
+_GLIMPSED = 0.02  # the `FaceTraits.bare` below which a part is unknown
 
 _FEATURES = (
     ("eye_opening", "eye_tilt", "eye_apex", "lashes", "crease"),
@@ -180,7 +180,7 @@ def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
         is_nearer = head.face.unit > _NEARER * before.unit
         is_clearer = _rate_irises(head) > _CLEARER * max(before.bare[-1], _GLIMPSED)
         return replace(before, evidence=0.0) if is_nearer or is_clearer else before
-    usual = before.eye_opening if before else head.face.openings.max()
+    usual = before.eye_opening if before and before.bare[0] > _GLIMPSED else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
     weight = ramp(opened, *_GOOD_OPENING) * rate_view(head)
     if before is None:
