@@ -103,3 +103,10 @@ def test_a_banner_below_the_chin_leaves_a_black_and_white_face_grey(opacity):
     ((result, _),) = frames([image], StylizeSettings(device="cpu"))
     face = result[110:235, 180:300]
     assert np.abs(np.int16(face) - image[110:235, 180:300]).mean() > 8 and np.ptp(face, axis=2).max() < 8
+
+
+def test_both_pipelines_keep_the_same_face(talk, device, monkeypatch):
+    monkeypatch.setattr("scenivid.stages.persons.stage.FollowPersons._ask", lambda *_: None)
+    settings = StylizeSettings(style="anime", sky="keep", batch=4)
+    planes, tensors = _by_planes_and_tensors(talk, settings, device)
+    assert np.abs(planes - tensors).mean() < 1.5

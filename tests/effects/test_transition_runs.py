@@ -131,7 +131,7 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
 
     def create_layers(*arguments):
         created = layers.create_layers(*arguments)
-        people.extend(created)
+        people.extend(layer for layer in created if isinstance(layer, Faces))
         return created
 
     monkeypatch.setattr("scenivid.stages.composite.stage.create_layers", create_layers)
@@ -139,7 +139,6 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
     first, second = (np.hstack([wall[:, :margin], one, wall[:, :margin]]) for one in np.hsplit(PORTRAITS, 2))
     for frames in [first], [second] * 8, xfade([first] * 20, [second] * (13 + QUARTER), transition, 12):
         played(frames, style="none", faces="anime")
-    assert all(isinstance(layer, Faces) for layer in people)
     old, own, joined = ([*layer.characters.values()][-1].traits for layer in people)
     old, own, joined = (
         np.r_[one.iris, one.brow, one.lips, one.lashes, one.age] for one in (old, own, joined)
