@@ -22,6 +22,7 @@ from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.expose import Expose
+from scenivid.stages.face_metering import MeterFaces
 from scenivid.stages.finish.stage import Finish
 from scenivid.stages.flatten import flatten_stages
 from scenivid.stages.interpolate.hold import hold_drawing
@@ -118,7 +119,7 @@ def analysis_stages(
     ]
     if plan.matte:
         precise = request.settings.effects.only is not None
-        # A held mistake would show the filmed pixels with `--only`. Anime faces are metered by `persons`.
+        # A held mistake would show the filmed pixels with `--only`.
         stages.append(
             EstimateMatte(
                 plan.format.size,
@@ -126,7 +127,6 @@ def analysis_stages(
                 precise,
                 _parses_in_bf16(request, plan),
                 holds=not precise,
-                meters_faces=plan.layered and not persons and automatic,
                 parser=people_parser.cuda_parser(request.device) if _is_on_cuda(request, plan) else None,
                 is_painted=bool(persons and persons.mixer),
                 marks_faces=plan.layered and plan.effects.faces > 0,
@@ -137,6 +137,8 @@ def analysis_stages(
         stages.append(FindOverlays(reader, workers))
     if persons:
         stages.append(persons)
+    elif plan.layered and automatic:  # `persons` meters its own faces
+        stages.append(MeterFaces())
     if plan.drawing:
         amount = plan.drawing.options.amount
         stages.append(Expose(backend, amount, plan.layered, request.shot.light, automatic, workers))

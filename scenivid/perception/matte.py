@@ -38,6 +38,8 @@ class Matte:
     """The gain that the main face allows (`faces.headroom`); None if it wasn't measured."""
     faces: Plane | None = None
     """The parser's faces, including those that no detector finds. None unless faces are redrawn."""
+    observed_faces: Plane | None = None
+    """The same as the parser saw them in this very frame, in any run. None if it didn't see the frame."""
     overlays: Plane | None = None
     """Captions and logos, which no measurement may count; below 0.5 if doubtful. None if none is known."""
     scene: SceneMap | None = None

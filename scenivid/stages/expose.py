@@ -35,7 +35,7 @@ class Expose(Stage):
     name = "expose"
     provides = "light"
     needs = ("analysis",)
-    uses = ("matte", "overlays", "persons")
+    uses = ("matte", "overlays", "headroom", "persons")
 
     @property
     def adaptation(self) -> Adaptation | None:

@@ -27,7 +27,7 @@ _MAX_PENDING = 4
 
 _Function = Callable[[Any], Any]
 Product = (
-    Literal["analysis", "step motion", "matte", "overlays", "persons", "light", "content"]
+    Literal["analysis", "step motion", "matte", "overlays", "headroom", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
     | Literal["result", "corrected", "composited", "gaps", "captions", "holds"]
 )

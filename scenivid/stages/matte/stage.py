@@ -12,7 +12,6 @@ from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception import people_parser
-from scenivid.perception.faces.headroom import measure_headroom
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.perception.scene_map import SceneMap, map_size
 from scenivid.perception.scene_model import SceneModel
@@ -33,8 +32,7 @@ _LEAST_SUBJECTS = 0.005
 class _Observation:
     planes: Plane
     """As from `matte_planes`."""
-    face_headroom: float | None
-    faces: Plane | None
+    faces: Plane
     scene: SceneTrack | None
 
 
@@ -53,7 +51,6 @@ class EstimateMatte(Stage):
         precise: bool = False,
         allow_bf16: bool = False,
         holds: bool = False,
-        meters_faces: bool = False,
         parser: people_parser.Parser | None = None,
         is_painted: bool = False,
         marks_faces: bool = False,
@@ -62,8 +59,8 @@ class EstimateMatte(Stage):
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
         With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
-        `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
-        `meters_faces` measures `Matte.face_headroom`. `parser` replaces the one that runs on the CPU.
+        `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes.
+        `parser` replaces the one that runs on the CPU.
         `is_painted` says that the skin gets a paint, so that the parser also runs whenever a hand is fast.
         `marks_faces` adds `Matte.faces`. `scene_model` overrules the parser.
 
@@ -75,7 +72,6 @@ class EstimateMatte(Stage):
         self._holds = holds
         self._is_painted = is_painted
         self._marks_faces = marks_faces
-        self._meters_faces = meters_faces
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
         self._matte_size = self._input_size[0] // 2, self._input_size[1] // 2
@@ -99,11 +95,12 @@ class EstimateMatte(Stage):
     ) -> Matte:
         """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
         image = read_rgb(source, self._matte_size)
+        seen = None
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
             seen = self._observe(source, None, with_mirror_image=True)
             track = start(image, seen.planes, self._holds)
-            self._state = replace(track, face_headroom=seen.face_headroom, faces=seen.faces, scene=seen.scene)
+            self._state = replace(track, faces=seen.faces if self._marks_faces else None, scene=seen.scene)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             # A dissolve changes too little in each frame for the flow to fail.
@@ -114,14 +111,14 @@ class EstimateMatte(Stage):
                 track = replace(track, scene=track.scene.advance(self._read_small(source), motion, replaced))
             if track.needs_observation(self._interval, self._is_painted):
                 seen = self._observe(source, track.scene)
-                faces = seen.faces
+                faces = seen.faces if self._marks_faces else None
                 if faces is not None and track.faces is not None:
                     faces = lerp(track.faces, faces, _FACES_WEIGHT)
-                track = replace(track, face_headroom=seen.face_headroom, faces=faces, scene=seen.scene)
+                track = replace(track, faces=faces, scene=seen.scene)
                 self._state = update(track, seen.planes, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
-        return self._state.matte
+        return replace(self._state.matte, observed_faces=seen.faces if seen else None)
 
     def _hold(self, ages: bool) -> Matte:
         """Repeat the matte of the last drawing. It ages with `--twos`, which holds fast motion too."""
@@ -135,14 +132,13 @@ class EstimateMatte(Stage):
         """Run the parser. `scene` has been carried to this frame."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
         classes = self._parser(rgb)
-        headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
-        faces = classes[people_parser.FACE].copy() if self._marks_faces else None
+        faces = classes[people_parser.FACE].copy()
         if with_mirror_image:
             classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
         scene = self._renew_scene(source, scene, 1 - classes[people_parser.BACKGROUND])
         if scene:
             classes = scene.map.overrule(classes)
-        return _Observation(matte_planes(classes), headroom, faces, scene)
+        return _Observation(matte_planes(classes), faces, scene)
 
     def _renew_scene(
         self, source: Clip | StoredClip, scene: SceneTrack | None, subjects: Plane
