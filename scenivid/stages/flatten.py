@@ -21,7 +21,7 @@ from scenivid.anime.drawing.history import (
 )
 from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
 from scenivid.anime.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, resize_to
+from scenivid.imaging.fields import Field, Value, resize_to
 from scenivid.motion.handover import Handover
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
@@ -65,10 +65,12 @@ class _FindSurfaces(Stage):
             return part
         assert part.light is not None
         matte = source = None
+        people: Value = 1.0
         if self.plan.layered:
             matte = self.backend.upload([np.stack([one.subjects, one.skin, one.hair]) for one in part.mattes])
+            people = self.backend.upload([one.people[None] for one in part.mattes])
             source = self.backend.source_luma(part)
-        analysis = analyse(drawing, part.light, self.plan.options, matte, source, part.heads)
+        analysis = analyse(drawing, part.light, self.plan.options, matte, source, part.heads, people)
         return replace(part, stylized=None, heads=None, analysis=analysis)
 
 

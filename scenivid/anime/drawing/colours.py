@@ -6,9 +6,10 @@ from dataclasses import dataclass
 
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.fields import Field, join, mix_channels, shrink, split
-from scenivid.imaging.pointwise import clip, exp, log, pointwise
+from scenivid.imaging.pointwise import clip, exp, log, maximum, pointwise
 
-_TO_BLUE = 2 - 2 * RGB_MATRIX.blue
+TO_BLUE = 2 - 2 * RGB_MATRIX.blue
+"""The change of the blue channel for each unit of Cb."""
 _TO_RED = 2 - 2 * RGB_MATRIX.red
 _BLACK = 0.08
 _WHITE = 1.15
@@ -35,13 +36,13 @@ class Drawing:
         """Convert RGB followed by an outline map."""
         red, _, blue, line = split(image)
         luma = rgb_luma(image)
-        return cls(luma, join((blue - luma) / _TO_BLUE, (red - luma) / _TO_RED), line)
+        return cls(luma, join((blue - luma) / TO_BLUE, (red - luma) / _TO_RED), line)
 
     def rgb(self) -> Field:
         """The colours, if the chroma has full resolution."""
         cb, cr = split(self.chroma)
         red = self.luma + _TO_RED * cr
-        blue = self.luma + _TO_BLUE * cb
+        blue = self.luma + TO_BLUE * cb
         green = (self.luma - RGB_MATRIX.red * red - RGB_MATRIX.blue * blue) / RGB_MATRIX.green
         return clip(join(red, green, blue))
 
@@ -60,6 +61,11 @@ class Hue:
     @property
     def saturation(self) -> Field:
         return abs(self.blue) + abs(self.red)
+
+    @property
+    def teal(self) -> Field:
+        """How far the hue lies towards blue-green, rather than towards the blue of the sky or foliage."""
+        return maximum(-self.red - abs(self.blue), 0.0)
 
     @property
     def warmth(self) -> Field:

@@ -9,12 +9,23 @@ from __future__ import annotations
 
 from scenivid.anime.drawing.colours import HUE_FLARE, Drawing, Hue, Reduced, to_lightness, to_luma
 from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.figures import FigureLight
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.lighting import relight
 from scenivid.anime.drawing.paints import Paints, Tone, repaint
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, split
-from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, sqrt, square, squared_slope, stack
+from scenivid.imaging.pointwise import (
+    clip,
+    falloff,
+    lerp,
+    maximum,
+    pointwise,
+    sqrt,
+    square,
+    squared_slope,
+    stack,
+)
 from scenivid.imaging.ramps import ramp, smoothstep
 
 _SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=3.0)
@@ -31,6 +42,8 @@ _DARKER = (-0.9, -1.7)
 """Distance from its tone over which a pixel becomes a highlight or another object."""
 _OTHER_HUE = ByLayer(plain=0.026, background=0.022, cel=0.055, skin=0.06, hair=0.11)
 """Distance from the surface's hue at which flattening is halved."""
+_PLAIN_HUE = 0.9
+"""The least flatness of the hue of clothes and fur. Pale ones keep their shading, but not its mottling."""
 _STEP_WIDTH = 0.7
 """Width of a shadow's edge, in half-resolution pixels."""
 _FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.006)
@@ -44,7 +57,13 @@ _REACH = 3.0
 
 
 def fill(
-    drawing: Drawing, image: Reduced, surfaces: Surfaces, light: Light, amount: float, paints: Paints | None
+    drawing: Drawing,
+    image: Reduced,
+    surfaces: Surfaces,
+    light: Light,
+    figures: FigureLight,
+    amount: float,
+    paints: Paints | None,
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
     layers = Layers.of(surfaces.mattes)
@@ -54,7 +73,7 @@ def fill(
         drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
     )
     hue, shadow = _flatten_hue(image.hue, surfaces, edges[0], layers, amount)
-    tone = Tone(*relight(luma, hue, shadow, layers, light, amount))
+    tone = Tone(*relight(luma, hue, shadow, layers, light, amount, figures))
     if paints is not None:
         tone = repaint(Tone(luma, hue), tone, surfaces, paints, light, amount)
     before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
@@ -102,7 +121,8 @@ def _flatten_hue(
     paint = surfaces.hue
     flatness = amount * surfaces.flatness
     distance = square(paint.blue - own.blue) + square(paint.red - own.red)
-    weight = flatness * falloff(distance / square(_OTHER_HUE.at(layers)))
+    plain = amount * _PLAIN_HUE * (layers.cel - layers.skin - layers.hair)
+    weight = maximum(flatness, plain) * falloff(distance / square(_OTHER_HUE.at(layers)))
     flat = Hue(lerp(own.blue, paint.blue, weight), lerp(own.red, paint.red, weight))
     return flat, flatness * surfaces.depth * clip(edge + 0.5)
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from scenivid.anime.drawing.colours import Hue, to_lightness
+from scenivid.anime.drawing.colours import HUE_FLARE, TO_BLUE, Hue, to_lightness
 from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.figures import NO_FIGURES, FigureCurve, FigureLight
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.tone import Levels
 from scenivid.imaging.fields import Field, coarse_blur, dilate, erode, shrink
@@ -27,9 +28,13 @@ _SHADOW = Tint(blue=0.08, red=0.0)
 """A flat shadow, for each unit of lightness that it takes away."""
 WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
+_ON_GREY = 0.45
+"""The share of a shadow's tint that a grey cel gets, which would otherwise look dyed. White gets all."""
+_WHITE_SHADE = Tint(blue=0.046, red=-0.011)
+"""The hue of the shade on white clothes. It replaces the filmed one, which grass and skin have stained."""
 _SHADE = Tint(blue=0.07, red=-0.03)
 """The darker parts of the background."""
-_GREEN_SHADE = Tint(blue=0.09, red=-0.075)
+_GREEN_SHADE = Tint(blue=0.1, red=-0.08)
 """The same on foliage, which turns teal; `_SHADE` would make olive grey."""
 _WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
@@ -44,6 +49,8 @@ _SKIN_BLACK = Tint(blue=-0.6, red=0.9)
 """The same on skin, whose deep shade would otherwise turn grey."""
 _COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey. Dark skin would turn olive."""
+_DIM_SKIN = Tint(blue=-0.06, red=0.07)
+"""Greyish skin in a full key light, which brings out its brown."""
 _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
@@ -62,6 +69,11 @@ _GREY_SATURATION = ByLayer(plain=1.0, background=0.4, cel=0.4)
 """The share of that gain which greys and pale cels get, or a faint cast would tint them."""
 _WARM_SATURATION = ByLayer(plain=0.3, background=0.4, cel=0.3)
 """The share of that gain which warm colours get, since they may be skin that no matte has found."""
+_BLUE_CAST = 0.55
+"""The share of its hue that a light, bluish grey of a cel keeps. The colour grade has amplified that cast,
+since it can't tell a shirt from the sky. Other greys of a cel merely gain no saturation."""
+_RICHER_KEY = 0.25
+"""Relative gain of saturation in a full key light, which would otherwise make colours chalky."""
 _WHITER = 1.25
 """Relative loss of saturation of cool whites, such as snow and fog, which the colour grade tints cyan."""
 _LIMIT = ByLayer(plain=0.45, background=0.38, cel=0.8)
@@ -97,6 +109,8 @@ _SHADOW_TO_LUMA = 0.6
 """Relative change of a midtone's luma with its lightness. It gives a shadow the lift of its paint."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
+_ABOVE_BLACK = (0.04, 0.1)
+"""Luma over which `_DIM_SKIN` begins."""
 _DARK_HAIR = (0.5, 0.3)
 """Luma over which `_BLACK_HAIR` begins. Grey and blond hair keep their hue."""
 _FEATURE = 11
@@ -111,6 +125,18 @@ _YELLOWISH = (0.0, -0.02)
 """Blue hue over which `_SUNLIGHT` begins."""
 _GREENISH = (0.1, 0.6)
 """Cosine of the angle to green over which `_GREEN_LIMIT` begins."""
+_GREY_CEL = (0.15, 0.075)
+"""Chroma, as |Cb| + |Cr| without that cast, over which a cel becomes grey."""
+_BLUISH = (0.015, 0.06)
+_PINKISH = (0.035, 0.0)
+_GRADED = (0.1, 0.45)
+"""Blue hue, red hue and luma over which `_BLUE_CAST` begins. The grade leaves black nearly alone."""
+_TEAL = (0.0, 0.02)
+"""`Hue.teal` over which a colour gets no blue, which would turn a green table into sky."""
+_LEAFY = (0.08, 0.02)
+"""The same over which a green may be foliage, rather than paint."""
+_WHITE_PAINT = (0.86, 0.94)
+"""Luma over which the paint of a grey cel becomes white."""
 _NEUTRAL = 0.04
 _GREYISH = 0.1
 _VIVID = 0.35
@@ -118,7 +144,13 @@ _VIVID = 0.35
 
 
 def relight(
-    luma: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
+    luma: Field,
+    hue: Hue,
+    shadow: Field,
+    layers: Layers,
+    light: Light,
+    amount: float,
+    figures: FigureLight = NO_FIGURES,
 ) -> tuple[Field, Hue]:
     """Light full-size luma and half-size hue by `amount`.
 
@@ -130,10 +162,10 @@ def relight(
     small = shrink(luma)
     lights = dilate(shrink(small), _FEATURE)
     surroundings = erode(lights, _FEATURE)
-    lift, ambient, hue = _design(
-        small, coarse_blur(lights, _FEATURE / 2), surroundings, hue, shadow, layers, light, amount
+    lift, ambient, curve, hue = _design(
+        small, coarse_blur(lights, _FEATURE / 2), surroundings, hue, shadow, layers, light, figures, amount
     )
-    return _brighten(luma, lift, ambient), hue
+    return _brighten(luma, lift, ambient, curve), hue
 
 
 @pointwise
@@ -155,9 +187,10 @@ def _design(
     shadow: Field,
     layers: Layers,
     light: Light,
+    figures: FigureLight,
     amount: float,
-) -> tuple[Field, Field, Hue]:
-    """The lift of the midtones, the luma that is added, and the new hue.
+) -> tuple[Field, Field, FigureCurve, Hue]:
+    """The lift of the midtones, the luma that is added, the curve of the figures, and the new hue.
 
     `lights` is the greatest luma nearby, and `surroundings` is the luma without narrow, dark features.
     """
@@ -180,20 +213,30 @@ def _design(
         maximum(light.daylight, scenery) * _AMBIENT.at(layers) * square(ramp(luma, *_DARK)) * (1 - feature)
     )
 
+    curve = FigureCurve.design(luma, paint, hue, layers, figures, light, amount)
+    key = curve.find_lit(luma)
+
+    teal = ramp(hue.teal, *_TEAL)
+    bluish = ramp(hue.blue, *_BLUISH) * ramp(hue.red, *_PINKISH)
+    cast = lerp(1, _BLUE_CAST, bluish * ramp(luma, *_GRADED))
+    is_grey = smoothstep(cast * saturation * (luma + HUE_FLARE) + hue.teal, *_GREY_CEL)
+    grey_cel = (layers.cel - layers.skin - layers.hair) * is_grey
+    shadow_tint = shadow * lerp(1, _ON_GREY, grey_cel * (1 - ramp(paint, *_WHITE_PAINT)))
     foliage = ramp(hue.blue, *_YELLOWISH)
     warm_cel = maximum(warmth * layers.cel, layers.skin)
     is_black = greyness * ramp(warmth, *_BROWN) * (1 - layers.skin)
     tints = (
-        (_SHADOW, shadow * (1 - warm_cel)),
-        (WARM_SHADOW, shadow * warm_cel),
-        (_SHADE, shade * (1 - warmth) * (1 - foliage)),
-        (_GREEN_SHADE, shade * (1 - warmth) * foliage),
+        (_SHADOW, shadow_tint * (1 - warm_cel)),
+        (WARM_SHADOW, shadow_tint * warm_cel),
+        (_SHADE, shade * (1 - warmth) * (1 - foliage) * (1 - teal)),
+        (_GREEN_SHADE, shade * (1 - warmth) * foliage * ramp(hue.teal, *_LEAFY)),
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
         (_SUNLIGHT, sun * ramp(hue.blue, *_YELLOWISH)),
-        (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
+        (_SKYLIGHT, (scenery - shade) * (1 - teal) * falloff(saturation / _NEUTRAL)),
         (_SKYLIGHT, layers.background * whites * ramp(lights - luma, *_FEATURE_CONTRAST)),
         (_BLACK, ambient * lerp(is_black, _BLUER_BLACK, layers.background)),
         (_SKIN_BLACK, ambient * layers.skin),
+        (_DIM_SKIN, key * curve.skin * greyness * ramp(luma, *_ABOVE_BLACK)),
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * ramp(luma, *_DARK_HAIR)),
         (_COMPLEXION, layers.skin * greyness * ramp(hue.red, *_REDDISH) * (1 - ramp(luma, *_DARK))),
     )
@@ -203,12 +246,17 @@ def _design(
     clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (
         1 - layers.cel
     )
-    gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
+    richer = clearer + _RICHER_SHADOW * shadow + _RICHER_KEY * key - _PALER_SKIN * on_skin * (1 - greyness)
+    gain = 1 + amount * lerp(richer, cast - 1, grey_cel)
     gain = maximum(gain * _limit(Hue(gain * hue.blue, gain * hue.red), layers), minimum(gain, 1))
+    gain = lerp(gain, minimum(gain, _fit_blue(_lift(luma, amount * lift), hue)), amount * layers.cel * bluish)
     tinting = amount * light.colour * lerp(falloff(square(saturation / _VIVID)), 1, layers.skin)
     blue = gain * hue.blue + tinting * sum(tint.blue * weight for tint, weight in tints)
     red = gain * hue.red + tinting * sum(tint.red * weight for tint, weight in tints)
-    return amount * lift, amount * ambient, Hue(blue, red)
+    cool = curve.find_shade(luma)
+    blue = lerp(blue, light.colour * _WHITE_SHADE.blue, cool)
+    red = lerp(red, light.colour * _WHITE_SHADE.red, cool)
+    return amount * lift, amount * ambient, curve, Hue(blue, red)
 
 
 def _limit(hue: Hue, layers: Layers) -> Field:
@@ -220,6 +268,15 @@ def _limit(hue: Hue, layers: Layers) -> Field:
     )
 
 
+def _fit_blue(luma: Field, hue: Hue) -> Field:
+    """The greatest factor on a hue that doesn't clip the blue channel, which would turn light blue cyan."""
+    return clip(1 - luma) / (TO_BLUE * maximum(hue.blue, 1e-4) * (luma + HUE_FLARE))
+
+
+def _lift(luma: Field, lift: Field) -> Field:
+    return luma + lift * square(luma) * (1 - luma) * (_CURVE - luma) / (luma + _TOE)
+
+
 @pointwise
-def _brighten(luma: Field, lift: Field, ambient: Field) -> Field:
-    return luma + lift * square(luma) * (1 - luma) * (_CURVE - luma) / (luma + _TOE) + ambient
+def _brighten(luma: Field, lift: Field, ambient: Field, curve: FigureCurve) -> Field:
+    return curve.open_shade(maximum(_lift(luma, lift), curve.add_key_light(luma))) + ambient

@@ -9,6 +9,7 @@ from typing import Any
 from scenivid.anime.drawing.background import paint_background, sharpen_background
 from scenivid.anime.drawing.colours import Drawing, Reduced
 from scenivid.anime.drawing.exposure import Light, expose, meter
+from scenivid.anime.drawing.figures import FigureLight, meter_figures
 from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
@@ -20,7 +21,7 @@ from scenivid.anime.drawing.regions import find_regions
 from scenivid.anime.drawing.sketch import make_sketch
 from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
 from scenivid.anime.drawing.tone import set_tone
-from scenivid.imaging.fields import Field
+from scenivid.imaging.fields import Field, Value
 
 REFERENCE_SIDE = 720
 """The shorter side, in pixels, for which the lengths of a drawing are given."""
@@ -58,6 +59,8 @@ class Analysis:
     surfaces: Surfaces
     pencil: Field | None = None
     """The thin lines of a background."""
+    people: Value = 1.0
+    """As in `analyse`."""
 
 
 def scale_for(size: Sequence[int]) -> float:
@@ -72,6 +75,7 @@ def analyse(
     matte: Field | None = None,
     source: Field | None = None,
     heads: Heads | None = None,
+    people: Value = 1.0,
 ) -> Analysis:
     """Analyse a model's output.
 
@@ -79,6 +83,7 @@ def analyse(
         matte: subjects, skin and hair, at any size; None draws no layers.
         source: the luma of the model's input, whose blur the background's lines avoid.
         heads: where anime faces will be drawn, and where they won't.
+        people: their matte, at any size. By default, all subjects are people.
     """
     image = Reduced.of(drawing)
     layers = PLAIN if matte is None else find_layers(image, matte)
@@ -91,10 +96,11 @@ def analyse(
     drawing = replace(drawing, line=sketch.line)
     if locks is None:
         return Analysis(drawing, image, surfaces)
-    surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
+    figures = meter_figures(image, layers, people, options.scale)
+    surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade, figures=figures)
     surfaces, edges = paint_background(surfaces, image, regions, sketch.along, focus, layers)
     if source is None:
-        return Analysis(drawing, image, surfaces)
+        return Analysis(drawing, image, surfaces, people=people)
     luma = drawing.luma
     cels = layers.cel
     if options.real_faces:
@@ -103,7 +109,7 @@ def analyse(
     elif heads is not None:
         luma, surfaces = keep_heads(luma, surfaces, heads, source, focus, light, options.amount)
     pencil = find_pencil_lines(source, edges, cels, options.line_width)
-    return Analysis(replace(drawing, luma=luma), image, surfaces, pencil)
+    return Analysis(replace(drawing, luma=luma), image, surfaces, pencil, people)
 
 
 def draw(
@@ -115,13 +121,14 @@ def draw(
     paints: Paints | None = None,
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
-    luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount, paints)
-    strokes = draw_strokes(
-        analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size, analysis.pencil
-    )
+    surfaces = analysis.surfaces
+    skin = None if paints is None else (paints.skin.opacity, paints.skin.colour)
+    figures = FigureLight.of(surfaces.figures, analysis.people, skin)
+    luma, chroma = fill(analysis.drawing, analysis.image, surfaces, light, figures, options.amount, paints)
+    strokes = draw_strokes(analysis.drawing.line, surfaces.pen, options.pen_width, size, analysis.pencil)
     is_upscaled = size[0] > luma.shape[-2]  # upscaling sharpens too
     if analysis.pencil is not None and not is_upscaled:
-        luma = sharpen_background(luma, Layers.of(analysis.surfaces.mattes))
+        luma = sharpen_background(luma, Layers.of(surfaces.mattes))
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)

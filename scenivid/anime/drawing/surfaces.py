@@ -70,6 +70,8 @@ class Surfaces:
     """It is filtered over time with the other fields, so that strokes grow and fade gradually."""
     mattes: tuple[Field, ...]
     """`Layers.mattes`, likewise, so that the light doesn't pulse where the parser is unsure."""
+    figures: tuple[Field, ...] = ()
+    """From `meter_figures`, likewise, so that a figure that stays as it is keeps its light."""
 
 
 def find_surfaces(
