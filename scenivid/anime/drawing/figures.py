@@ -18,6 +18,7 @@ from scenivid.anime.drawing.layers import FLOOR, Layers
 from scenivid.imaging.fields import (
     Field,
     Value,
+    erode,
     gaussian_filter,
     join,
     resize_to,
@@ -57,10 +58,12 @@ _BRIGHT_ROOM = (0.3, 0.6)
 _DISTANT = (0.3, 0.15)
 _NO_SKIN = (0.08, 0.03)
 """Shares of cels in the wider window, and of skin in those, over which the matte may have missed limbs."""
-_ROW = (1 / 9,) * 9
-_PAIRED = 2.0
+_LETTER = 9
+"""The width below which white is a caption or a print, which says nothing about the cloth."""
+_ROW = (1 / 17,) * 17
+_PAIRED = 4.0
 """A filter along the rows of the measurement, and the area of shade that white cloth in it accounts for."""
-_PAIRED_SHARE = (0.13, 0.26)
+_PAIRED_SHARE = (0.1, 0.22)
 """Share of such cloth among the grey cloth in the wider window over which all of it is shade."""
 _SUNNY = (1.35, 1.1)
 """`Light.gain` over which a frame may have such deep shade. In a dim room, it is a suit beside a shirt."""
@@ -76,6 +79,10 @@ _BLOT_TOE = 0.14
 _DYED = (0.35, 0.25)
 _PURPLISH = (0.06, 0.02)
 """Red hue and blue hue over which a warm colour may be skin."""
+_MURKY = (0.28, 0.2)
+"""Luma over which such a colour is lit as skin without a matte. Lighter ones are legible, and may be cloth."""
+_DEEP_SHADE = (0.68, 0.56)
+"""Luma over which grey cloth counts in the measurement. A lighter shadow needs no opening."""
 _WHITE = (0.74, 0.86)
 """Luma over which grey cloth becomes white."""
 _SHADED_WHITE = (0.2, 0.38)
@@ -162,7 +169,7 @@ class FigureCurve:
         cloth = _find_grey_cloth(hue, layers, figures.people)
         white = strength * ramp(light.gain, *_SUNNY) * figures.white * cloth
         maybe_skin = figures.find_skin(hue, layers)
-        skin = maximum(maybe_skin * figures.distant, layers.skin)
+        skin = maximum(maybe_skin * figures.distant * ramp(luma, *_MURKY), layers.skin)
         key = strength * figures.key * lerp(1, _ON_DISTANT, figures.distant * figures.people)
         return cls(
             key=key * (layers.cel - layers.hair) * (1 - white),
@@ -182,10 +189,11 @@ class FigureCurve:
         """1 where a pixel of this luma is the shade of white cloth."""
         return self._find_white(luma) * ramp(luma, _WHITE[1], _WHITE[0])
 
-    def add_key_light(self, luma: Field) -> Field:
+    def add_key_light(self, luma: Field, ambient: Field) -> Field:
+        """Raise the luma, and leave room below the ceiling for `ambient`."""
         room = clip(1 - luma - self.colour)
         raised = luma * (1 + _KEY_GAIN * self.find_lit(luma) * square(room))
-        return minimum(raised, maximum(luma, self.ceiling))
+        return minimum(raised, maximum(luma, self.ceiling - ambient))
 
     def open_shade(self, luma: Field) -> Field:
         """Merge the shade of white cloth into one light tone."""
@@ -197,7 +205,8 @@ class FigureCurve:
 
 def meter_figures(image: Reduced, layers: Layers, people: Value, scale: float) -> tuple[Field, ...]:
     """Measure the first three fields of `FigureLight` in one frame. `scale` multiplies the window."""
-    light, cloth = (shrink(one, _HALVINGS) for one in _sample(image, layers, people))
+    light, white_cloth, grey_cloth = _sample(image, layers, people)
+    light, cloth = shrink(light, _HALVINGS), shrink(join(erode(white_cloth, _LETTER), grey_cloth), _HALVINGS)
     sigma = scale * _WINDOW / 2**_HALVINGS
     key = _rate_dimness(*split(gaussian_filter(light[..., 1:, :, :], sigma)))
     white = _rate_whiteness(cloth, _WIDER * sigma)
@@ -207,14 +216,13 @@ def meter_figures(image: Reduced, layers: Layers, people: Value, scale: float) -
 
 
 @pointwise
-def _sample(image: Reduced, layers: Layers, people: Value) -> tuple[Field, Field]:
-    """The skin with the arguments of `_rate_dimness`; and the white cloth with the grey cloth."""
+def _sample(image: Reduced, layers: Layers, people: Value) -> tuple[Field, Field, Field]:
+    """The skin with the arguments of `_rate_dimness`; the white cloth; and the grey cloth."""
     luma, cel = image.luma, layers.cel
     cloth = _find_grey_cloth(image.hue, layers, people) * ramp(luma, *_SHADED_WHITE)
-    is_white = ramp(luma, *_WHITE)
-    undyed = ramp(_measure_dye(image.hue), *_UNDYED)
+    is_white = ramp(luma, *_WHITE) * ramp(_measure_dye(image.hue), *_UNDYED)
     light = stack(layers.skin, cel, cel * people, cel * square(square(luma)), layers.background * luma)
-    return light, stack(cloth * is_white * undyed, cloth * (1 - is_white))
+    return light, cloth * is_white, cloth * ramp(luma, *_DEEP_SHADE)
 
 
 def _rate_dimness(cel: Field, people: Field, powers: Field, background: Field) -> Field:
@@ -233,7 +241,7 @@ def _rate_whiteness(cloth: Field, sigma: float) -> Field:
 
 
 def _find_grey_cloth(hue: Hue, layers: Layers, people: Value) -> Field:
-    return clip(layers.cel - layers.skin - layers.hair) * people * smoothstep(_measure_dye(hue), *_GREY)
+    return (layers.cel - layers.skin - layers.hair) * people * smoothstep(_measure_dye(hue), *_GREY)
 
 
 def _measure_dye(hue: Hue) -> Field:

@@ -69,7 +69,7 @@ _GREY_SATURATION = ByLayer(plain=1.0, background=0.4, cel=0.4)
 """The share of that gain which greys and pale cels get, or a faint cast would tint them."""
 _WARM_SATURATION = ByLayer(plain=0.3, background=0.4, cel=0.3)
 """The share of that gain which warm colours get, since they may be skin that no matte has found."""
-_BLUE_CAST = 0.55
+_BLUE_CAST = 0.52
 """The share of its hue that a light, bluish grey of a cel keeps. The colour grade has amplified that cast,
 since it can't tell a shirt from the sky. Other greys of a cel merely gain no saturation."""
 _RICHER_KEY = 0.25
@@ -129,7 +129,7 @@ _GREY_CEL = (0.15, 0.075)
 """Chroma, as |Cb| + |Cr| without that cast, over which a cel becomes grey."""
 _BLUISH = (0.015, 0.06)
 _PINKISH = (0.035, 0.0)
-_GRADED = (0.1, 0.45)
+_GRADED = (0.1, 0.3)
 """Blue hue, red hue and luma over which `_BLUE_CAST` begins. The grade leaves black nearly alone."""
 _TEAL = (0.0, 0.02)
 """`Hue.teal` over which a colour gets no blue, which would turn a green table into sky."""
@@ -279,4 +279,4 @@ def _lift(luma: Field, lift: Field) -> Field:
 
 @pointwise
 def _brighten(luma: Field, lift: Field, ambient: Field, curve: FigureCurve) -> Field:
-    return curve.open_shade(maximum(_lift(luma, lift), curve.add_key_light(luma))) + ambient
+    return curve.open_shade(maximum(_lift(luma, lift), curve.add_key_light(luma, ambient))) + ambient

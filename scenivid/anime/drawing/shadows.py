@@ -19,10 +19,13 @@ _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hai
 _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
 """A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
-_START_ON_WHITE = (1.5, 0.55)
+_START_ON_WHITE = 0.55
 _NEAR_WHITE = (0.3, 0.8)
-"""The factor on the start for pale fur and cloth, away from lines and beside them, and the lightness for it.
-Their folds are faint, but shade that is as faint elsewhere would be a wandering blotch."""
+"""The factor on the start for white fur and cloth, whose folds are faint, and the same lightness for it."""
+_MOTTLED = (0.025, 0.05)
+_START_ON_MOTTLED = 1.6
+"""The mean shade over which that factor becomes this one, away from lines. Such shade is no single fold, and
+would become wandering blotches."""
 _SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.34, skin=0.26, hair=0.36)
 _DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5, hair=0.5)
 """The lightness that the shadow takes away, likewise."""
@@ -77,7 +80,9 @@ def cast_shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Lay
     relief = minimum(relief + _BOLDER.at(layers) * ink, _MAX_RELIEF)
     start = _SHADOW_START.at(layers) + _START_BY_RELIEF.at(layers) * relief
     start = start + _START_ON_BLACK * layers.cel * ramp(lit, *_NEAR_BLACK)
-    on_white = lerp(*_START_ON_WHITE, ramp(ink, *_NEAR_LINE))
+    on_white = lerp(
+        _START_ON_WHITE, _START_ON_MOTTLED, ramp(relief, *_MOTTLED) * (1 - ramp(ink, *_NEAR_LINE))
+    )
     start = start * lerp(1, on_white, (layers.cel - layers.skin) * ramp(lit, *_NEAR_WHITE))
     return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
 

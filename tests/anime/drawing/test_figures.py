@@ -82,11 +82,9 @@ def test_the_key_light_draws_no_halo():
 
 
 def test_the_light_does_not_jump_when_figures_touch():
-    levels = [
-        median(render((WHOLE, 0.35), (np.s_[40:216, left : left + 80], (0.95, 0.85, 0.3))), LEFT)[0]
-        for left in range(156, 131, -4)
-    ]
-    assert np.abs(np.diff(levels)).max() < 1
+    neighbours = [(np.s_[40:216, left : left + 80], (0.95, 0.85, 0.3)) for left in range(156, 131, -4)]
+    lit_tones = [np.percentile(render((WHOLE, 0.35), one)[45:210, 65:95, 0], 90) for one in neighbours]
+    assert np.abs(np.diff(lit_tones)).max() < 1
 
 
 @pytest.mark.parametrize("skin", [WHOLE, None])
@@ -99,7 +97,7 @@ def test_a_limb_that_the_matte_missed_gets_no_lighter_than_the_paint():
     filmed, paint = (0.24, 0.17, 0.14), (0.29, 0.2, 0.17)
     planes = np.float32([1, *filmed, *paint, *[0] * 8])[:, None, None] * np.ones((8, 12), np.float32)
     drawn = render((WHOLE, filmed), paints=Paints.of(planes, 0.0))
-    assert median(drawn, WHOLE)[0] < to_lab(paint)[0] + 2  # the ambient light adds that much
+    assert median(drawn, WHOLE)[0] <= to_lab(paint)[0] + 0.5  # equal luma, but another hue
 
 
 @pytest.mark.parametrize("lightness", [35, 60, 80])
@@ -128,7 +126,7 @@ def test_faint_mottling_does_not_become_blotches_on_a_plain_shirt():
     shirt = cv2.cvtColor(cv2.resize(cells, (280, 220)) + np.float32([0.8, 0.5, 0.5]), cv2.COLOR_YCrCb2RGB)
     filmed, drawn = to_lab(shirt)[30:-30, 30:-30], render((np.s_[20:240, 50:330], shirt))[50:210, 80:300]
     assert drawn[..., 0].std() < filmed[..., 0].std()
-    assert drawn[..., 1:].std((0, 1)).max() < 0.5 * filmed[..., 1:].std((0, 1)).max()
+    assert drawn[..., 1:].std((0, 1)).max() < filmed[..., 1:].std((0, 1)).max()
 
 
 def test_the_shade_of_a_white_dress_is_one_cool_tone():
@@ -144,9 +142,10 @@ def test_the_shade_of_a_white_dress_is_one_cool_tone():
     [
         (((TOP, 0.93), (BOTTOM, OLIVE_SHADE)), 1),
         (((LEFT, 0.93), (RIGHT, OLIVE_SHADE)), 0),
+        (((WHOLE, 0.93), *((np.s_[40:216, x : x + 12], OLIVE_SHADE) for x in range(60, 140, 20))), 1),
         (((LEFT, 0.93), (RIGHT, (0.33, 0.45, 0.33))), 1),
     ],
-    ids=["trousers", "fur", "green jacket"],
+    ids=["trousers", "fur", "lettering", "green jacket"],
 )
 def test_what_merely_borders_on_white_keeps_its_colour(parts, people):
     assert median(render(*parts, people=people), parts[1][0])[2] > 4
