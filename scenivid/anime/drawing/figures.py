@@ -80,7 +80,7 @@ _DYED = (0.35, 0.25)
 _PURPLISH = (0.06, 0.02)
 """Red hue and blue hue over which a warm colour may be skin."""
 _MURKY = (0.28, 0.2)
-"""Luma over which such a colour is lit as skin without a matte. Lighter ones are legible, and may be cloth."""
+"""Luma over which such a colour is lit as skin without a matte. A lighter one is legible anyway."""
 _DEEP_SHADE = (0.68, 0.56)
 """Luma over which grey cloth counts in the measurement. A lighter shadow needs no opening."""
 _WHITE = (0.74, 0.86)
@@ -123,11 +123,6 @@ class FigureLight:
         opacity, colour = paint
         return cls(key, white, distant, people, lerp(_UNPAINTED_SKIN, rgb_luma(colour), opacity))
 
-    def find_skin(self, hue: Hue, layers: Layers) -> Field:
-        """1 on what may be skin, whether the matte has found it or not."""
-        warm = hue.warmth * ramp(hue.red, *_DYED) * ramp(hue.blue, *_PURPLISH)
-        return maximum(self.people * warm, layers.skin)
-
 
 NO_FIGURES = FigureLight()
 
@@ -168,8 +163,8 @@ class FigureCurve:
         strength = amount * light.daylight
         cloth = _find_grey_cloth(hue, layers, figures.people)
         white = strength * ramp(light.gain, *_SUNNY) * figures.white * cloth
-        maybe_skin = figures.find_skin(hue, layers)
-        skin = maximum(maybe_skin * figures.distant * ramp(luma, *_MURKY), layers.skin)
+        warm = figures.people * hue.warmth * ramp(hue.red, *_DYED) * ramp(hue.blue, *_PURPLISH)
+        skin = maximum(warm * figures.distant * ramp(luma, *_MURKY), layers.skin)
         key = strength * figures.key * lerp(1, _ON_DISTANT, figures.distant * figures.people)
         return cls(
             key=key * (layers.cel - layers.hair) * (1 - white),
@@ -177,7 +172,7 @@ class FigureCurve:
             colour=_COLOURFUL * hue.saturation * (luma + HUE_FLARE),
             shaded=paint - luma,
             toe=maximum(_SKIN_TOE * skin, _BLOT_TOE * lerp(1 - figures.people, 1, figures.distant)),
-            ceiling=lerp(1, figures.lightest_skin, maybe_skin),
+            ceiling=lerp(lerp(1, _UNPAINTED_SKIN, layers.skin), figures.lightest_skin, warm),
             skin=skin,
         )
 
