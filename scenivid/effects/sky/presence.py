@@ -37,6 +37,8 @@ class _Schedule:
     """The same while things move before the sky, or a new sky awaits confirmation."""
     unchanged_interval: int = 4
     """The same while only the flow suggests that. It is unreliable in a plain sky."""
+    transition_interval: int = 4
+    """The same in a transition, until a sky appears. A whipping camera can resemble one for seconds."""
     recoloured: float = 0.25
     """Change since the last run, summed over RGB, that confirms the flow. A cloud's edge makes less."""
     thin_px: int = 15
@@ -163,11 +165,13 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     """Update with the next frame; `before` is None at a cut."""
     if before is None:
         return _start(scene, segment)
+    is_absent = not (before.sure or before.opacity)  # there is then nothing to carry along the flow
+    interval = _SCHEDULE.transition_interval if scene.handover.content else _SCHEDULE.interval
+    if is_absent and before.age + 1 < interval:
+        return replace(before, age=before.age + 1)
     if scene.handover.content:
         return _hand_over(before, _start(scene, segment), scene, elapsed_s)
-    if not (before.sure or before.opacity):  # without a sky, there is nothing to carry along the flow
-        if before.age + 1 < _SCHEDULE.interval:
-            return replace(before, age=before.age + 1)
+    if is_absent:
         return replace(_start(scene, segment), accepted=False, opacity=0.0)
     motion, changed = _read_motion(scene)
     now = _carry(before, motion, changed)
