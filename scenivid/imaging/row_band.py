@@ -13,6 +13,10 @@ from scenivid.imaging.canvas import Canvas
 
 _HALVED = 8
 """The factor by which chroma subsampling and `resize` may reduce a frame's height through halving."""
+_LEAST_GAP = 0.15
+"""The share of the height from which leaving out a gap saves more than another band costs."""
+_MARGIN_BLOCKS = 5
+"""More than two bands can add to their rows."""
 
 
 @dataclass(frozen=True)
@@ -29,9 +33,20 @@ class RowBand:
     @classmethod
     def around(cls, mask: NDArray[Any], height: int) -> RowBand:
         """The rows of a frame of this height that a mask reaches. The mask, [h, w], must not be all 0."""
-        count = gcd(len(mask), height // gcd(height, _HALVED))
+        return cls._spanning(np.flatnonzero(mask.any(1)), len(mask), height)
+
+    @classmethod
+    def around_each(cls, mask: NDArray[Any], height: int) -> list[RowBand]:
+        """The same in bands that don't overlap, and that leave out the wide gaps between a mask's parts."""
         rows = np.flatnonzero(mask.any(1))
-        block = len(mask) // count
+        block = len(mask) // _count_blocks(len(mask), height)
+        gaps = np.flatnonzero(np.diff(rows) > max(_LEAST_GAP * len(mask), _MARGIN_BLOCKS * block))
+        return [cls._spanning(part, len(mask), height) for part in np.split(rows, gaps + 1)]
+
+    @classmethod
+    def _spanning(cls, rows: NDArray[Any], mask_height: int, height: int) -> RowBand:
+        count = _count_blocks(mask_height, height)
+        block = mask_height // count
         # Interpolation spreads a row into its neighbours.
         start = max(int(rows[0] - 1) // block, 0)
         stop = int(rows[-1] + 1) // block + 1
@@ -50,3 +65,7 @@ class RowBand:
     def crop_canvas(self, canvas: Canvas) -> Canvas:
         """The same for a canvas without alpha."""
         return Canvas(self.crop(canvas.luma), self.crop(canvas.chroma), canvas.matrix)
+
+
+def _count_blocks(mask_height: int, height: int) -> int:
+    return gcd(mask_height, height // gcd(height, _HALVED))

@@ -36,3 +36,22 @@ def test_the_upper_rows_are_reduced_alike_wherever_the_band_ends(height):
         band = RowBand.around(np.arange(216)[:, None] < last, height)
         expected = band.crop(whole)
         np.testing.assert_allclose(resize(band.crop(plane), expected.shape), expected, atol=1e-3)
+
+
+@pytest.mark.parametrize(("rows", "height"), [(960, 1024), (960, 1920), (540, 1080), (97, 97), (216, 720)])
+def test_separate_bands_cover_each_marked_row_once(rows, height):
+    rng = np.random.default_rng(rows)
+    for _ in range(50):
+        mask = np.zeros((rows, 1), bool)
+        mask[rng.integers(0, rows, 4)] = True
+        covered = np.zeros(rows, int)
+        for band in RowBand.around_each(mask, height):
+            covered[band.rows(rows)] += 1
+        assert covered.max() == 1
+        assert covered[mask[:, 0]].all()
+
+
+def test_the_gap_between_a_logo_and_a_caption_is_left_out():
+    mask = np.zeros((960, 1), bool)
+    mask[40:80] = mask[800:860] = True
+    assert sum(len(band.crop(mask)) for band in RowBand.around_each(mask, 1024)) < 200

@@ -68,12 +68,24 @@ def copy_overlays(
         grade: is applied to what isn't certainly an overlay.
     """
     canvas, filmed = Canvas.of(result), _read_like(source, result)
-    band = RowBand.around(overlays.opacity, canvas.size[0])
-    share = opacity = band.crop(overlays.opacity) / np.float32(255)
     if (protected := map_protection(faces, overlays)) is not None:
         ungraded = overlays.opacity if grade is None else overlays.certain
         _redraw_strokes(canvas, filmed, ungraded, protected, faces)
-        share = opacity * (1 - band.crop(protected))
+    for band in RowBand.around_each(overlays.opacity, canvas.size[0]):
+        _copy_band(band, canvas, filmed, overlays, protected, grade)
+    return canvas.as_clip(result)
+
+
+def _copy_band(
+    band: RowBand,
+    canvas: Canvas,
+    filmed: Canvas,
+    overlays: Overlays,
+    protected: Plane | None,
+    grade: Grade | None,
+) -> None:
+    opacity = band.crop(overlays.opacity) / np.float32(255)
+    share = opacity if protected is None else opacity * (1 - band.crop(protected))
     drawn, filmed = band.crop_canvas(canvas), band.crop_canvas(filmed)
     shown = filmed
     if grade is not None:
@@ -86,7 +98,6 @@ def copy_overlays(
     if grade is not None:
         shown.mix(filmed, resize(band.crop(overlays.certain) / np.float32(255), shown.size) * (1 - rim))
     drawn.mix(shown, share)
-    return canvas.as_clip(result)
 
 
 def _read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
