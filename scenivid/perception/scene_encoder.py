@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from safetensors import SafetensorError, safe_open
@@ -99,7 +100,7 @@ def _read_block(read: _Reader, block: int) -> dict[str, Image]:
 
 def _quantize(layers: dict[str, Image]) -> dict[str, Image]:
     """Round the weights to 8 bits, with a scale for each output channel."""
-    arrays = dict(layers)
+    arrays: dict[str, Any] = dict(layers)
     for name in [name for name in layers if name.endswith(".weight")]:
         largest = np.abs(layers[name]).max(1, keepdims=True)
         scale = np.maximum(largest / (ZERO_POINT - 1), np.finfo(np.float32).tiny)
