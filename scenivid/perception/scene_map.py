@@ -32,7 +32,7 @@ _ALLOWED = (0.15, 0.5)
 _NO_SKIN = (0.4, 0.7)
 """The same for a thing, over which no skin is allowed even beside a hand, since it holds that thing."""
 _ONLY_HAIR = (0.7, 0.9)
-"""The same for hair, since all of a strand is near the skin or the clothes on which it lies."""
+"""The same inside hair, since all of a strand is near the skin or the clothes on which it lies."""
 _TRUSTED = (0.1, 0.7)
 """A ramp of the trust. A map that the flow has only jolted still decides."""
 _SUBJECTS = list(SceneClass)[1:]
@@ -72,7 +72,8 @@ class SceneMap:
         clothes[:] = np.minimum(closed, clothes + self.classes[SceneClass.BACKGROUND])
         allowed = ramp(np.array([cv.dilate(one, square_kernel(_REACH)) for one in classes]), *_ALLOWED)
         allowed[SceneClass.SKIN] *= 1 - ramp(self.classes[SceneClass.THING], *_NO_SKIN)
-        allowed[[SceneClass.SKIN, SceneClass.CLOTHES]] *= 1 - ramp(self.classes[SceneClass.HAIR], *_ONLY_HAIR)
+        hair = cv.erode(self.classes[SceneClass.HAIR], square_kernel(1))
+        allowed[[SceneClass.SKIN, SceneClass.CLOTHES]] *= 1 - ramp(hair, *_ONLY_HAIR)
         return np.asarray(ramp(self.trust, *_TRUSTED) * (1 - allowed))
 
     def overrule(self, parts: Plane) -> Plane:

@@ -119,6 +119,12 @@ def test_a_coarse_border_moves_no_hairline_and_no_silhouette():
         assert np.abs(getattr(mattes[0], name) - getattr(mattes[1], name)).max() < 0.1
 
 
+def test_a_narrow_strand_on_a_shirt_of_its_colour_is_hair():
+    strand = np.s_[100:220, 108:132], skin_colour(3), SKIN, HAIR
+    shot = Shot().film(*person(), strand)
+    assert shot.at("hair", (160, 120)) == 1 and shot.at("skin", (160, 120)) == 0
+
+
 def test_the_parser_stays_in_charge_of_a_small_figure():
     figure = (np.s_[170:220, 340:360], SHIRT, CLOTHES, 0), (np.s_[156:170, 342:358], skin_colour(8), SKIN, 0)
     shot = Shot().film(*person(), *figure)
