@@ -2,6 +2,7 @@
 
 The scene model's borders are too coarse to move a hairline. So it only overrules a class of the parser where
 it sees none of that class nearby. What the class loses goes to those that it does see there.
+It only doubts the parser's background, so that a map that trails behind a figure invents none.
 """
 
 from __future__ import annotations
@@ -35,9 +36,12 @@ _ONLY_HAIR = (0.7, 0.9)
 """The same inside hair, since all of a strand is near the skin or the clothes on which it lies."""
 _TRUSTED = (0.1, 0.7)
 """A ramp of the trust. A map that the flow has only jolted still decides."""
-_SUBJECTS = list(SceneClass)[1:]
-_DOUBT_OF_BACKGROUND = 0.9
-"""The share of its odds that a denied background loses. So a map that trails behind a figure invents none."""
+_AGREED = (0.6, 0.3)
+"""The same for the difference between two models' probabilities."""
+_LEAD = (-0.2, 0.3)
+"""The same for the lead of clothes over skin. Doubtful skin is better left unpainted."""
+_MOST_DOUBT = 0.92
+"""The share of its odds that a doubted class loses."""
 _PRESENT = 0.5
 _SMALL_FIGURE = (0.035, 0.015)
 """The share of the frame over which a figure becomes too small for the scene model."""
@@ -76,28 +80,45 @@ class SceneMap:
         allowed[[SceneClass.SKIN, SceneClass.CLOTHES]] *= 1 - ramp(hair, *_ONLY_HAIR)
         return np.asarray(ramp(self.trust, *_TRUSTED) * (1 - allowed))
 
+    def confirm(self, kind: SceneClass, mask: Plane) -> Plane:
+        """1 where the map agrees with another model's mask of a class, at the size of that."""
+        own, trust = (resize_linear(one, mask.shape) for one in (self.classes[kind], self.trust))
+        return np.asarray(ramp(trust, *_TRUSTED) * ramp(abs(own - mask), *_AGREED))
+
     def overrule(self, parts: Plane) -> Plane:
         """Correct the parser's probabilities for the whole frame, [K, H, W]."""
         size = parts.shape[1:]
-        denied = (1 - _find_small_figures(parts)) * np.array(
-            [resize_linear(one, size) for one in self.denied]
-        )
+        in_charge = 1 - _find_small_figures(parts)
+        denied = in_charge * np.array([resize_linear(one, size) for one in self.denied])
         corrected = parts.copy()
         lost = np.zeros(size, np.float32)
-        for kind in _SUBJECTS:
+        for kind in list(SceneClass)[1:]:
             lost += denied[kind] * parts[PARSER_CLASSES[kind]].sum(0)
             corrected[PARSER_CLASSES[kind]] *= 1 - denied[kind]
         claims = self.classes**2 * (1 - self.denied) + np.float32(1e-6)
         for (heir, *_), share in zip(PARSER_CLASSES.values(), claims / claims.sum(0), strict=True):
             corrected[heir] += lost * resize_linear(share, size)
-        withdrawn = _DOUBT_OF_BACKGROUND * denied[SceneClass.BACKGROUND] * corrected[parser.BACKGROUND]
-        corrected[parser.BACKGROUND] -= withdrawn
-        return corrected / (1 - withdrawn)
+        rivals = [parser.SKIN, parser.CLOTHES]
+        dressed = in_charge * resize_linear(self._rate_dressed(), size)
+        corrected[rivals] = _doubt(corrected[rivals], dressed)
+        return _doubt(corrected, denied[SceneClass.BACKGROUND])
+
+    def _rate_dressed(self) -> Plane:
+        """1 where clothes are more likely than skin."""
+        skin, clothes = self.classes[[SceneClass.SKIN, SceneClass.CLOTHES]]
+        return np.asarray(ramp(self.trust, *_TRUSTED) * ramp(clothes - skin, *_LEAD))
 
 
 def map_size(matte_size: tuple[int, ...]) -> tuple[int, int]:
     """The height and width of the map that belongs to a matte."""
     return matte_size[0] // _STEP, matte_size[1] // _STEP
+
+
+def _doubt(parts: Plane, doubt: Plane) -> Plane:
+    """Lower the odds of the first class against the others. A parser that is certain still prevails."""
+    withdrawn = _MOST_DOUBT * doubt * parts[0]
+    total = parts.sum(0) + np.float32(1e-6)
+    return np.asarray(np.array([parts[0] - withdrawn, *parts[1:]]) * (total / (total - withdrawn)))
 
 
 def _find_small_figures(parts: Plane) -> Plane:

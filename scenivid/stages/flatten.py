@@ -13,6 +13,7 @@ from scenivid.anime.drawing.history import (
     Continuity,
     compare,
     find_new_cels,
+    find_relabelled,
     history_weight,
     review,
     stabilize,
@@ -143,6 +144,8 @@ class _Stabilize(Stage):
             continuity, hold, mean = review(
                 continuity, now.lightness, history.lightness, mean, now.surfaces, warped, self.weight
             )
+            if now.surfaces.mattes and part.mattes[index].scene:
+                hold = replace(hold, relabelled=find_relabelled(now.surfaces, warped))
             surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity, hold)
             pencil = now.pencil
             if warp_pencil:

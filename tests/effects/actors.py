@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
+from types import MappingProxyType
 
 import cv2
 import numpy as np
@@ -122,6 +123,7 @@ class Actor:
 class Studio:
     """Films actors, and takes the place of the models."""
 
+    files = MappingProxyType({})
     has_embedding = False
     has_hands = False
     mesh_side = 256

@@ -107,7 +107,6 @@ def test_a_banner_below_the_chin_leaves_a_black_and_white_face_grey(opacity):
 
 def test_both_pipelines_keep_the_same_face(talk, device, monkeypatch):
     monkeypatch.setattr("scenivid.stages.persons.stage.FollowPersons._ask", lambda *_: None)
-    monkeypatch.setattr(Studio, "files", {}, raising=False)
     settings = StylizeSettings(style="anime", sky="keep", batch=4)
     planes, tensors = _by_planes_and_tensors(talk, settings, device)
     assert np.abs(planes - tensors).mean() < 1.5

@@ -59,10 +59,10 @@ _NEW_CEL = (0.8, 0.95)
 """The rise of the cel's share over which a figure has just been found."""
 _NEW_CEL_SIDE = 5
 """The least width of such a figure, in cells of four pixels."""
-_RELABELLED = (0.4, 0.8)
+_RELABELLED = (0.12, 0.45)
 _RELABELLED_SIDE = 3
 """The same for the change of any layer that the scene model has corrected, and for the width of that area."""
-_RELABELLING = 0.3
+_RELABELLING = 0.4
 """Share of the mattes' history that each frame then drops."""
 _FAINTEST_GHOST = 0.02
 """Slope of the lightness below which vanished detail is left to fade."""

@@ -7,15 +7,25 @@ along the image's strongest edge near the matte's border. Lengths are in half-re
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.anime.drawing.colours import Reduced
 from scenivid.anime.drawing.directions import Direction, structure, tangent
 from scenivid.anime.drawing.layers import PLAIN, ByLayer, Layers
 from scenivid.imaging.directional import average_along
-from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink, split
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    coarse_blur,
+    dilate,
+    gaussian_filter,
+    resize_to,
+    shrink,
+    split,
+)
 from scenivid.imaging.pointwise import clip, convolve, gradient, lerp, maximum, pointwise, sqrt, square
-from scenivid.imaging.ramps import ramp
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.windows import FieldWindow
 
 _STRAIGHTENING = ByLayer(plain=0.6, background=1.3, cel=1.0, skin=0.65, hair=1.4)
@@ -35,6 +45,8 @@ _FAINT_GAIN = 30.0
 _SKIN_OUTLINE = 0.6
 """Weight of the border of skin and hair, relative to that of a cel. It keeps hands from melting into clothes.
 The border between the two is left to the model, as the parser can see a face on the back of a head."""
+_DECIDED = (0.35, 0.65)
+"""A ramp of the mattes of two kinds of subject."""
 _BORDER_SIGMA = 1.7
 """Blur of the matte, within which its border meets the line that belongs to it."""
 _BORDER = (0.04, 0.12)
@@ -82,8 +94,14 @@ class Sketch:
     """1 on the lines that outline a cel."""
 
 
-def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.0) -> Sketch:
-    """Clean the outline map `line`, of which `image` has a reduced copy, and add the strands of hair."""
+def make_sketch(
+    line: Field, image: Reduced, layers: Layers, strands: Value = 0.0, kinds: Field | None = None
+) -> Sketch:
+    """Clean the outline map `line`, of which `image` has a reduced copy, and add the strands of hair.
+
+    Args:
+        kinds: the mattes of the people and of the other subjects, at any size. Where they meet is a border.
+    """
     products = structure(gaussian_filter(image.line + strands, _LINE_SIGMA, tail=2.0))
     tensor = gaussian_filter(shrink(products), _DIRECTION_WINDOW / 2, tail=2.0)
     if layers is PLAIN:
@@ -92,7 +110,8 @@ def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.
     small = Layers.of([shrink(one) for one in layers.mattes])
     outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * (small.skin + small.hair), _BORDER_SIGMA / 2)
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
-    guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
+    contact = (0.0, 0.0) if kinds is None else _find_contact(kinds, outlined.shape[-2:])
+    guides = _find_guides(outlined, contact, tuple(split(tensor)), tuple(split(wide)), small)
     window = FieldWindow.around(layers.cel, _FILLER_REACH)
     filler = window.paste(_find_filler(*window.crop((image, guides.normal, layers))), 0.0)
     line = _smooth(_add(line, filler + strands), guides.steps)
@@ -112,6 +131,12 @@ class _Guides:
     """The gradient of the blurred matte."""
     border: Field
     """1 at the border of the matte."""
+
+
+def _find_contact(kinds: Field, size: Sequence[int]) -> Direction:
+    """The gradient of the people's matte where they touch an animal or a thing."""
+    decided = resize_to(smoothstep(kinds, *_DECIDED), size)
+    return _cross_slopes(*split(gaussian_filter(decided, _BORDER_SIGMA / 2)))
 
 
 def _find_filler(image: Reduced, normal: Direction, layers: Layers) -> Field:
@@ -138,11 +163,21 @@ def _follow_lines(tensor: tuple[Field, ...]) -> tuple[Direction, Direction]:
 
 
 @pointwise
+def _cross_slopes(people: Field, others: Field) -> Direction:
+    (people_x, people_y), (others_x, others_y) = gradient(people), gradient(others)
+    return others * people_x - people * others_x, others * people_y - people * others_y
+
+
+@pointwise
 def _find_guides(
-    outlined: Field, tensor: tuple[Field, ...], wide: tuple[Field, ...], layers: Layers
+    outlined: Field,
+    contact: tuple[Value, Value],
+    tensor: tuple[Field, ...],
+    wide: tuple[Field, ...],
+    layers: Layers,
 ) -> _Guides:
     """`tensor` and `wide` are the structure tensor in both windows."""
-    x, y = (slope / 2 for slope in gradient(outlined))
+    x, y = ((slope + more) / 2 for slope, more in zip(gradient(outlined), contact, strict=True))
     along = tangent(
         *(one + _BORDER_PULL * pull for one, pull in zip(tensor, (x * x, x * y, y * y), strict=True))
     )

@@ -21,7 +21,7 @@ from scenivid.anime.drawing.regions import find_regions
 from scenivid.anime.drawing.sketch import make_sketch
 from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
 from scenivid.anime.drawing.tone import set_tone
-from scenivid.imaging.fields import Field, Value
+from scenivid.imaging.fields import Field, Value, join, split
 
 REFERENCE_SIDE = 720
 """The shorter side, in pixels, for which the lengths of a drawing are given."""
@@ -89,7 +89,8 @@ def analyse(
     layers = PLAIN if matte is None else find_layers(image, matte)
     focus = 1.0 if source is None else measure_focus(source, image.line)
     locks = None if matte is None else find_locks(image, layers.hair)
-    sketch = make_sketch(drawing.line, image, layers, locks.strands if locks else 0.0)
+    kinds = None if matte is None or isinstance(people, float) else join(people, split(matte)[0] - people)
+    sketch = make_sketch(drawing.line, image, layers, locks.strands if locks else 0.0, kinds)
     pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
     regions = find_regions(image, layers)
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)

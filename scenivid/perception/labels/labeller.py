@@ -13,6 +13,7 @@ from scenivid.imaging.geometry import Array, View, invert, sample_at, warp_affin
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import Head, map_to_crop, regrid
 from scenivid.perception.faces.headwear import HEADWEAR_VIEW
 from scenivid.perception.faces.observation import Observation
@@ -117,13 +118,12 @@ def _update_map(
         return replace(previous, matrix=head.face.matrix)
     grid = head.grid.view
     skin = None
-    hat, no_skin = np.zeros((2, *grid.size), np.float32)
+    no_skin: Plane | float = 0.0
+    hat = np.zeros(grid.size, np.float32)
     if matte is not None:
         to_matte = invert(map_to_crop(head.face, grid, head.frame.size, matte.size))
         skin = warp_affine(matte.skin, to_matte, grid.size)
-        if matte.scene:
-            to_map = invert(map_to_crop(head.face, grid, head.frame.size, matte.scene.trust.shape))
-            no_skin = warp_affine(matte.scene.denied[SceneClass.SKIN], to_map, grid.size)
+        no_skin = _deny_skin(matte, head.face, grid, head.frame.size)
     if seen.headwear:
         hat = regrid(seen.headwear.covered, HEADWEAR_VIEW, grid, np.eye(2, 3))
     neighbours = [one.track.face for one in people.faces.values() if one is not seen and one.track.has_mesh]
@@ -131,12 +131,22 @@ def _update_map(
     return previous.follow(head, motion).update(fused) if previous else fused
 
 
+def _deny_skin(matte: Matte, face: Face, crop: View, size: tuple[int, int]) -> Plane | float:
+    """1 where the scene model sees no skin in a head's crop. `size` is that of the tracked frame."""
+    if matte.scene is None:
+        return 0.0
+    denied = matte.scene.denied[SceneClass.SKIN]
+    return warp_affine(denied, invert(map_to_crop(face, crop, size, denied.shape)), crop.size)
+
+
 def _paste_maps(matte: Matte, people: People, maps: Mapping[int, LabelMap], size: tuple[int, int]) -> Matte:
     """The matte with the skin of each map, and with no hair on that or on a hat."""
     skin, hats = np.zeros((2, *matte.size), np.float32)
     for number, labels in maps.items():
         seen = people.faces[number]
-        own = ramp(labels[Label.FACE, Label.NECK, Label.HAND], *_CERTAIN)
+        # The shape of a hand includes what it holds.
+        hands = labels[Label.HAND] * (1 - _deny_skin(matte, seen.track.face, labels.grid.view, size))
+        own = ramp(labels[Label.FACE, Label.NECK] + hands, *_CERTAIN)
         paste_crop(skin, own, seen, labels.grid.view, size)
         if seen.headwear:
             paste_crop(hats, seen.headwear.covered, seen, HEADWEAR_VIEW, size)

@@ -16,12 +16,15 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import find_mismatch, measure_gain, refill
 from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.people_parser import BACKGROUND, SKIN
 from scenivid.perception.scene_map import SceneMap
 
 _INTERVAL_S = 0.4
-_SHORTEST_INTERVAL_S = 0.15
+_SHORTEST_INTERVAL_S = 0.18
 _MOST_DISTRUST = 0.3
-"""The share of the subjects that may have lost the map before the model runs that early."""
+_LEAST_LOSS = 0.001
+"""The share of the subjects, or of their limbs, that may have lost the map before the model runs that early,
+and the share of the frame by which that must be exceeded."""
 _REFILLED_TRUST = 0.9
 """The share of its trust that a refilled pixel keeps."""
 _HISTORY_WEIGHT = 0.4
@@ -39,12 +42,11 @@ class SceneTrack:
     observed_s: float
     """The time of the frame that the model saw last."""
 
-    def is_due(self, time_s: float, subjects: Plane) -> bool:
-        """Whether the model should see this frame. `subjects` is the parser's mask, of any size."""
-        age_s = abs(time_s - self.observed_s)
-        subjects = resize(subjects, self.map.trust.shape)
-        is_lost = (subjects * (1 - self.map.trust)).sum() > _MOST_DISTRUST * subjects.sum()
-        return age_s >= (_SHORTEST_INTERVAL_S if is_lost else _INTERVAL_S)
+    def is_due(self, time_s: float, parts: Plane) -> bool:
+        """Whether the model should see this frame, for which the parser has found these probabilities."""
+        masks = (resize(one, self.map.trust.shape) for one in (1 - parts[BACKGROUND], parts[SKIN]))
+        is_lost = any((one * (1 - self.map.trust - _MOST_DISTRUST)).mean() > _LEAST_LOSS for one in masks)
+        return abs(time_s - self.observed_s) >= (_SHORTEST_INTERVAL_S if is_lost else _INTERVAL_S)
 
     def advance(self, image: Plane, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
         """Move onto the next frame. `replaced` is the share of it that a dissolve has changed."""

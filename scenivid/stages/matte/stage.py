@@ -135,19 +135,19 @@ class EstimateMatte(Stage):
         faces = classes[people_parser.FACE].copy()
         if with_mirror_image:
             classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
-        scene = self._renew_scene(source, scene, 1 - classes[people_parser.BACKGROUND])
+        scene = self._renew_scene(source, scene, classes)
         if scene:
             classes = scene.map.overrule(classes)
         return _Observation(matte_planes(classes), faces, scene)
 
     def _renew_scene(
-        self, source: Clip | StoredClip, scene: SceneTrack | None, subjects: Plane
+        self, source: Clip | StoredClip, scene: SceneTrack | None, classes: Plane
     ) -> SceneTrack | None:
         """Run the scene model if that is due, and if there is something to overrule."""
         time_s = float(source.pts[0])
-        if self._scene_model is None or (scene and not scene.is_due(time_s, subjects)):
+        if self._scene_model is None or (scene and not scene.is_due(time_s, classes)):
             return scene
-        if (subjects > _PRESENT).mean() < _LEAST_SUBJECTS:
+        if (classes[people_parser.BACKGROUND] < _PRESENT).mean() < _LEAST_SUBJECTS:
             return None
         seen = SceneMap.observe(self._scene_model, source, self._matte_size)
         return scene.update(seen, time_s) if scene else SceneTrack(seen, self._read_small(source), time_s)

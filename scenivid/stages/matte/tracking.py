@@ -22,6 +22,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import MISMATCH_BLUR, MOST_UNSEEN, MaskTrack, find_mismatch, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
+from scenivid.perception.scene_model import SceneClass
 from scenivid.stages.matte.hold import Backdrop, rate_certainty
 from scenivid.stages.matte.scene_tracking import SceneTrack
 
@@ -145,11 +146,13 @@ def _find_missed(track: MatteTrack, observed: Plane) -> Plane:
 
 
 def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
-    """1 where the flow has failed, and has certainly left skin behind or lost it."""
+    """1 where the flow has certainly left skin behind or lost it: it has failed, or both models say so."""
     seen = Matte(*observed)
     wrong = ramp(abs(Matte(*track.shown).skin - seen.skin), *_TRAIL)
     is_sure = np.maximum(ramp(seen.subjects, *_BACKGROUND), ramp(seen.skin, *_SURE_SKIN))
     failed = ramp(gaussian_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
+    if track.scene:
+        failed = np.maximum(failed, track.scene.map.confirm(SceneClass.SKIN, seen.skin))
     return np.asarray(wrong * failed * is_sure)
 
 
