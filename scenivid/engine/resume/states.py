@@ -42,6 +42,8 @@ _RENAMED_CLASSES = {
 """The names that earlier releases stored, and the current ones."""
 _DROPPED_CLASSES = {"scenivid.stages.overlays.tracking.OverlayTrack"}
 """States of earlier releases that are read as None, so that their stage starts afresh, as after a cut."""
+_DROPPED_FIELDS = {"MatteTrack": "face_headroom"}
+"""The field that earlier releases stored for a class, and that it no longer has."""
 
 
 def save_states(states: object, path: Path) -> None:
@@ -127,18 +129,19 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
     if value["class"] in _DROPPED_CLASSES:
         return None
     fields = {key: _unpack(item, tensors) for key, item in value["fields"].items()}
-    return _find_class(value["class"], set(fields))(**fields)
+    name = re.split(r"[.:]", value["class"])[-1]  # earlier releases stored its module too
+    fields.pop(_DROPPED_FIELDS.get(name), None)
+    return _find_class(name, set(fields))(**fields)
 
 
-def _find_class(stored: str, keys: set[str]) -> type[Any]:
+def _find_class(name: str, keys: set[str]) -> type[Any]:
     """Find a dataclass by its name and its fields. A crafted file can name nothing but one of ours."""
-    name = re.split(r"[.:]", stored)[-1]  # earlier releases stored its module too
     for current in name, _RENAMED_CLASSES.get(name, ""):
         for module in _index_dataclasses().get(current, ()):
             cls: type[Any] = getattr(import_module(module), current)
             if keys <= {item.name for item in dataclasses.fields(cls)}:
                 return cls
-    raise ValueError(f"no class {stored} has the fields {', '.join(sorted(keys))}")
+    raise ValueError(f"no class {name} has the fields {', '.join(sorted(keys))}")
 
 
 @cache

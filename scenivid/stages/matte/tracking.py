@@ -69,9 +69,8 @@ class MatteTrack(MaskTrack):
     """1 where the flow has failed since the last observation, [h, w]."""
     backdrop: Backdrop | None = None
     """As of the last observation; None if nothing is held."""
-    face_headroom: float | None = None
     faces: Plane | None = None
-    """Both are as in `Matte`."""
+    """As in `Matte`."""
     scene: SceneTrack | None = None
 
     @property
@@ -84,7 +83,7 @@ class MatteTrack(MaskTrack):
         """The result for this frame."""
         matte = Matte(*smoothstep(self.shown, *_CONTRAST))
         scene = self.scene.map if self.scene else None
-        return replace(matte, face_headroom=self.face_headroom, faces=self.faces, scene=scene)
+        return replace(matte, faces=self.faces, scene=scene)
 
     def needs_observation(self, interval: int, is_painted: bool = False) -> bool:
         """Whether the parser should run on this frame. `is_painted` says that the skin gets a paint."""

@@ -21,6 +21,7 @@ from scenivid.engine.resume import states as states_file
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import CheckpointError
 from scenivid.motion.handover import Handover
+from scenivid.stages.matte.tracking import MatteTrack
 from scenivid.styles.translator.layerwise import Moments
 
 
@@ -92,6 +93,12 @@ def test_the_overlays_of_an_earlier_release_are_found_afresh(tmp_path):
     stored = {"class": "scenivid.stages.overlays.tracking.OverlayTrack", "fields": {"former": 1}}
     save_file({}, tmp_path / "s", {"structure": json.dumps({"tuple": ["overlays", stored]})})
     assert load_states(tmp_path / "s") == ("overlays", None)
+
+
+def test_a_matte_that_an_earlier_release_stored_with_its_headroom_opens(tmp_path):
+    stored = dict.fromkeys([one.name for one in fields(MatteTrack)] + ["face_headroom"])
+    save_file({}, tmp_path / "s", {"structure": json.dumps({"class": "MatteTrack", "fields": stored})})
+    assert isinstance(load_states(tmp_path / "s"), MatteTrack)
 
 
 def test_every_dataclass_is_found_by_its_name_and_its_fields():
