@@ -125,10 +125,7 @@ class PeopleTracker:
         if detections is None:
             is_due = is_worth_searching(matte, before.frames)
             detections = search_frame(self.models, source, before.frames) if is_due else []
-        tracks = [
-            one.track.expire() if handover.content or one.replaced else one.track
-            for one in before.faces.values()
-        ]
+        tracks = [_continue_track(one, handover) for one in before.faces.values()]
         tracker = FaceTracker(self.models, source, motion, now.step, self.most_faces)
         tracks = tracker.follow(tracks, detections)
         meshes = [one.face for one in tracks if one.has_mesh]
@@ -307,6 +304,18 @@ class PeopleTracker:
             known = known.recognize()
         recognition = replace(person.recognition, is_certain=match.is_recognized)
         return replace(person, role=role, accessories=known, recognition=recognition)
+
+
+def _continue_track(seen: Observation, handover: Handover) -> FaceTrack:
+    """The track from which the next frame starts.
+
+    A drawn profile doesn't follow a mesh that isn't trusted. That may have fitted its mouth to the ear, and
+    would then turn and enlarge the head.
+    """
+    track = seen.track
+    if seen.visibility.drawn.on and not (seen.visibility.mesh.on or seen.visibility.form.on):
+        track = replace(track, presence=-np.inf)
+    return track.expire() if handover.content or seen.replaced else track
 
 
 def _question(person: Person, seen: Observation) -> Person:

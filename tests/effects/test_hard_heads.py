@@ -16,10 +16,15 @@ from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories, eye_votes, placement
 from scenivid.perception.faces.expression import LOWERED_GAZE
+from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import parser_view
 from scenivid.perception.faces.landmarks import mesh_view
+from scenivid.perception.faces.observation import Observation
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import EYE, FACE, MOUTH, SHUT_EYE, SKIN
+from scenivid.perception.people_tracker import _continue_track
 
 LARGE = Actor(y=70, unit=55)
 MESHLESS = replace(LARGE, presence=-10)
@@ -459,3 +464,10 @@ def test_coloured_light_on_a_cheek_is_no_face_paint(rig, studio):
     rig(studio.scene(LARGE))
     (lit := FaceRig(lambda _: rig.people.faces[0].parts, studio))(studio.scene(LARGE, retouch=light))
     assert not lit.characters[0].matte.make_up_shapes
+
+
+@pytest.mark.parametrize(("is_trusted", "is_drawn"), [(True, True), (False, True), (False, False)])
+def test_only_a_drawn_profile_lets_go_of_a_mesh_that_is_not_trusted(is_trusted, is_drawn):
+    visibility = Visibility(mesh=Fader(is_trusted), drawn=Fader(is_drawn))
+    seen = Observation(FaceTrack(0, Actor().face, presence=3.7), None, None, visibility)
+    assert _continue_track(seen, Handover()).has_mesh == (is_trusted or not is_drawn)

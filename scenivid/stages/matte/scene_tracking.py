@@ -42,11 +42,15 @@ class SceneTrack:
     observed_s: float
     """The time of the frame that the model saw last."""
 
+    def is_old(self, time_s: float) -> bool:
+        """Whether the model should see this frame, however little has changed."""
+        return abs(time_s - self.observed_s) >= _INTERVAL_S
+
     def is_due(self, time_s: float, parts: Plane) -> bool:
         """Whether the model should see this frame, for which the parser has found these probabilities."""
         masks = (resize(one, self.map.trust.shape) for one in (1 - parts[BACKGROUND], parts[SKIN]))
         is_lost = any((one * (1 - self.map.trust - _MOST_DISTRUST)).mean() > _LEAST_LOSS for one in masks)
-        return abs(time_s - self.observed_s) >= (_SHORTEST_INTERVAL_S if is_lost else _INTERVAL_S)
+        return self.is_old(time_s) or (is_lost and abs(time_s - self.observed_s) >= _SHORTEST_INTERVAL_S)
 
     def advance(self, image: Plane, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
         """Move onto the next frame. `replaced` is the share of it that a dissolve has changed."""

@@ -109,7 +109,8 @@ class EstimateMatte(Stage):
                 track = replace(track, stale=np.maximum(track.stale, np.float32(replaced)))
             if track.scene:
                 track = replace(track, scene=track.scene.advance(self._read_small(source), motion, replaced))
-            if track.needs_observation(self._interval, self._is_painted):
+            is_old = track.scene is not None and track.scene.is_old(float(source.pts[0]))
+            if is_old or track.needs_observation(self._interval, self._is_painted):
                 seen = self._observe(source, track.scene)
                 faces = seen.faces if self._marks_faces else None
                 if faces is not None and track.faces is not None:
