@@ -18,6 +18,7 @@ from scenivid.anime.drawing.layers import FLOOR, Layers
 from scenivid.imaging.fields import (
     Field,
     Value,
+    dilate,
     erode,
     gaussian_filter,
     join,
@@ -69,6 +70,10 @@ _SUNNY = (1.35, 1.1)
 """`Light.gain` over which a frame may have such deep shade. In a dim room, it is a suit beside a shirt."""
 
 # What counts as what.
+_FUR_RIM = 5
+"""Side of the square, in the matte's pixels, by which an animal's cel may exceed its matte."""
+_SURE = (0.5, 0.95)
+"""The cel's share over which the key light begins. Fast motion smears less than that over the background."""
 _BLACK = (0.2, 0.4)
 """Brightness over which the key light begins, so that black clothes and pupils stay black."""
 _COLOURFUL = 0.9
@@ -108,7 +113,7 @@ class FigureLight:
     distant: Value = 0.0
     """1 around small figures on which the matte has found no skin."""
     people: Value = 1.0
-    """Their matte, which tells skin and clothes from fur."""
+    """0 on animals and things, which have neither skin nor clothes, and 1 elsewhere."""
     lightest_skin: Value = _UNPAINTED_SKIN
     """The luma up to which skin may be raised."""
 
@@ -167,7 +172,7 @@ class FigureCurve:
         skin = maximum(warm * figures.distant * ramp(luma, *_MURKY), layers.skin)
         key = strength * figures.key * lerp(1, _ON_DISTANT, figures.distant * figures.people)
         return cls(
-            key=key * (layers.cel - layers.hair) * (1 - white),
+            key=key * ramp(layers.cel - layers.hair, *_SURE) * (1 - white),
             white=white,
             colour=_COLOURFUL * hue.saturation * (luma + HUE_FLARE),
             shaded=paint - luma,
@@ -196,6 +201,11 @@ class FigureCurve:
 
     def _find_white(self, luma: Field) -> Field:
         return self.white * smoothstep(luma + self.shaded, *_SHADED_WHITE)
+
+
+def find_people(subjects: Field, people: Value) -> Value:
+    """`FigureLight.people` from two mattes. A doubtful rim must not pass for fur, and be lit."""
+    return people if isinstance(people, float) else 1 - dilate(subjects - people, _FUR_RIM)
 
 
 def meter_figures(image: Reduced, layers: Layers, people: Value, scale: float) -> tuple[Field, ...]:

@@ -9,7 +9,7 @@ from typing import Any
 from scenivid.anime.drawing.background import paint_background, sharpen_background
 from scenivid.anime.drawing.colours import Drawing, Reduced
 from scenivid.anime.drawing.exposure import Light, expose, meter
-from scenivid.anime.drawing.figures import FigureLight, meter_figures
+from scenivid.anime.drawing.figures import FigureLight, find_people, meter_figures
 from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
@@ -60,7 +60,7 @@ class Analysis:
     pencil: Field | None = None
     """The thin lines of a background."""
     people: Value = 1.0
-    """As in `analyse`."""
+    """As in `FigureLight`."""
 
 
 def scale_for(size: Sequence[int]) -> float:
@@ -95,8 +95,9 @@ def analyse(
     regions = find_regions(image, layers)
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
     drawing = replace(drawing, line=sketch.line)
-    if locks is None:
+    if matte is None or locks is None:
         return Analysis(drawing, image, surfaces)
+    people = find_people(split(matte)[0], people)
     figures = meter_figures(image, layers, people, options.scale)
     surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade, figures=figures)
     surfaces, edges = paint_background(surfaces, image, regions, sketch.along, focus, layers)

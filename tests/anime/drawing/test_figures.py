@@ -60,7 +60,7 @@ def model():
 
 
 @pytest.mark.parametrize(
-    ("colour", "people"), [((0.35,) * 3, 1), ((0.1, 0.15, 0.45), 1), ((0.25, 0.17, 0.12), 0)]
+    ("colour", "people"), [((0.35,) * 3, 1.0), ((0.1, 0.15, 0.45), 1.0), ((0.25, 0.17, 0.12), 0.0)]
 )
 def test_a_dim_figure_in_a_bright_room_is_lit(colour, people):
     assert median(render((WHOLE, colour), people=people), WHOLE)[0] > to_lab(colour)[0] + 8
@@ -79,6 +79,14 @@ def test_black_clothes_stay_black_and_night_stays_night():
 def test_the_key_light_draws_no_halo():
     lit, plain = (render((WHOLE, 0.3), has_matte=has_matte) for has_matte in (True, False))
     assert np.abs(lit - plain)[:, 146:, 0].max() < 1
+
+
+def test_a_matte_that_is_smeared_over_a_wooden_wall_does_not_light_it():
+    smear = np.zeros((1, *SIZE), np.float32)
+    smear[0][WHOLE] = 0.55
+    parts = (WHOLE, (0.45, 0.35, 0.28)), (BOTTOM, 0.2)
+    smeared = render(*parts, has_matte=0.55, people=smear)
+    assert median(smeared, TOP)[0] < to_lab(parts[0][1])[0] + 3
 
 
 def test_the_light_does_not_jump_when_figures_touch():
@@ -140,10 +148,10 @@ def test_the_shade_of_a_white_dress_is_one_cool_tone():
 @pytest.mark.parametrize(
     ("parts", "people"),
     [
-        (((TOP, 0.93), (BOTTOM, OLIVE_SHADE)), 1),
-        (((LEFT, 0.93), (RIGHT, OLIVE_SHADE)), 0),
-        (((WHOLE, 0.93), *((np.s_[40:216, x : x + 12], OLIVE_SHADE) for x in range(60, 140, 20))), 1),
-        (((LEFT, 0.93), (RIGHT, (0.33, 0.45, 0.33))), 1),
+        (((TOP, 0.93), (BOTTOM, OLIVE_SHADE)), 1.0),
+        (((LEFT, 0.93), (RIGHT, OLIVE_SHADE)), 0.0),
+        (((WHOLE, 0.93), *((np.s_[40:216, x : x + 12], OLIVE_SHADE) for x in range(60, 140, 20))), 1.0),
+        (((LEFT, 0.93), (RIGHT, (0.33, 0.45, 0.33))), 1.0),
     ],
     ids=["trousers", "fur", "lettering", "green jacket"],
 )
