@@ -217,7 +217,7 @@ def meter_figures(image: Reduced, layers: Layers, people: Value, scale: float) -
     white = _rate_whiteness(cloth, _WIDER * sigma)
     skin, cel = split(gaussian_filter(light[..., :2, :, :], _WIDER * sigma))
     distant = ramp(cel, *_DISTANT) * ramp(skin / cel, *_NO_SKIN)
-    return tuple(split(resize_to(join(key, white, distant) + FLOOR, image.luma.shape[-2:])))
+    return tuple(resize_to(one + FLOOR, image.luma.shape[-2:]) for one in (key, white, distant))
 
 
 @pointwise

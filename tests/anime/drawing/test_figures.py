@@ -157,3 +157,13 @@ def test_the_shade_of_a_white_dress_is_one_cool_tone():
 )
 def test_what_merely_borders_on_white_keeps_its_colour(parts, people):
     assert median(render(*parts, people=people), parts[1][0])[2] > 4
+
+
+@pytest.mark.parametrize("cover", [0, 1])
+@pytest.mark.parametrize("size", [(2, 9), (16, 16), (33, 47), (24, 400)])
+def test_any_size_gives_valid_colours(size, cover):
+    image = np.random.default_rng(0).random((4, *size), np.float32)
+    matte = np.full((3, 8, 8), cover, np.float32)
+    light, options = meter(image[:3]).light, DrawingOptions()
+    analysis = analyse(Drawing.from_rgb(image), light, options, matte, people=matte[:1])
+    assert np.isfinite(draw(analysis, light, options, size).to_rgb()).all()
