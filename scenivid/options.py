@@ -229,7 +229,7 @@ class SettingsFields:
     face_strength: float = option(1.0, "Style", "number", 0, 1,
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Strength of --faces anime.")
-    only: str | None = option(None, "Style", choices=("people", "subjects", "background"),
+    only: str | None = option(None, "Style", choices=("all", "people", "subjects", "background"),
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Stylize only this part and leave the rest as filmed. Subjects are people, animals, and what "
              "they hold or ride.")

@@ -27,7 +27,7 @@ _FIRST_EFFECTS = {
     "glow": widget("glow"),
     "faces": widget("faces"),
     "face_strength": widget("face_strength"),
-    "only": (["everything", *OPTIONS["only"].choices], {"tooltip": "The rest stays as filmed"}),
+    "only": (["everything", *OPTIONS["only"].choices[1:]], {"tooltip": "The rest stays as filmed"}),
     "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),
     "line_width": widget("line_width"),
 }

@@ -126,6 +126,7 @@ def collect_effects(
     values: dict[str, Any] = {item.name: getattr(options, item.name, None) for item in fields(Effects)}
     values |= {
         "sky": None if options.sky == "keep" else options.sky,
+        "only": None if options.only == "all" else options.only,
         "sky_eager": options.sky_detect == "eager",
         "faces": options.face_strength if options.faces == "anime" else 0.0,
         "textures": textures,

@@ -30,7 +30,8 @@ _CAVEATS = {
 def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     """Name the models that a style runs besides its own, which `card` describes."""
     values = {**card.drawing_options, **style.values}
-    sky, faces, only = (values.get(key, "keep") != "keep" for key in ("sky", "faces", "only"))
+    sky, faces = (values.get(key, "keep") != "keep" for key in ("sky", "faces"))
+    only = values.get("only", "all") != "all"
     layered = card.flats > 0 and values.get("layers") == "on"
     used = {
         "the sky segmenter": sky,
