@@ -45,6 +45,8 @@ class Recipe:
     """Each takes 0.9 MB on disk."""
     disguised_views: int = 1100
     """Further ones, of tops that look like skin."""
+    gesture_views: int = 1600
+    """Further ones, of held things with motion blur."""
     width: int = 128
     cell_width: int = 24
     """Channels after the pixel shuffle."""
@@ -148,12 +150,15 @@ def main() -> None:
     seed = recipe.run.seed
     ordinary = shard_paths(args.out, recipe.views, seed)
     disguised = shard_paths(args.out, recipe.disguised_views, seed + 1)
-    if not all(path.exists() for path in ordinary + disguised):
+    gestures = shard_paths(args.out, recipe.gesture_views, seed + 2)
+    shards = ordinary + disguised + gestures
+    if not all(path.exists() for path in shards):
         views = Views(args.data, args.out)
         encoder = CompiledScene(encode, load_encoder(download=True), allow_bf16=True)
         write_shards(views.compose, encoder, ordinary, seed)
         write_shards(views.compose_disguised, encoder, disguised, seed + 1)
-    program = DecoderProgram(recipe, ordinary + disguised)
+        write_shards(views.compose_gesture, encoder, gestures, seed + 2)
+    program = DecoderProgram(recipe, shards)
 
     def export(step: int) -> None:
         card = ModelCard(

@@ -56,6 +56,8 @@ SOURCES = {
 }
 _POOR_FOOTAGE = 0.3
 """Probability of dim or coloured light, black and white, or a low resolution."""
+_GESTURES = {"street": 0.45, "boxed": 0.33, "heads": 0.12, "groceries": 0.1}
+"""The shares of the groups in the views with motion blur."""
 _TOPS = (4, 5, 6, 11, 14, 22, 24, 26, 38, 48, 49, 51, 54, 55)
 """Clothing Co-Parsing's numbers of the garments of the upper body, but for coats."""
 _FIGURE_HEIGHT = 0.68
@@ -107,6 +109,18 @@ class Views:
         flat = rng.uniform(0.55, 1) * rgb + rng.uniform(0, 40)
         return degrade(rng, np.uint8(flat.clip(0, 255))), label & ANY
 
+    def compose_gesture(self, rng: Generator) -> tuple[np.ndarray, np.ndarray]:
+        """The same for hands that wave things about, which smears both into the colour of skin."""
+        group = rng.choice(list(_GESTURES), p=list(_GESTURES.values()))
+        rgb, label = self._tile(rng, group, SIDE)
+        if group != "groceries":
+            for _ in range(rng.integers(1, 4)):
+                rgb, label = self._props.paste(rng, rgb, label)
+        rgb = _smear(rng, rgb, np.isin(label, (SKIN, THING)) | (rng.random() < 0.3))
+        if rng.random() < _POOR_FOOTAGE:
+            rgb = as_poor_footage(rng, rgb)
+        return degrade(rng, rgb), label & ANY
+
     def _tile(self, rng: Generator, group: str, side: int) -> tuple[np.ndarray, np.ndarray]:
         source, photographs = SOURCES[group], self._photographs[group]
         photograph = photographs[rng.choice(len(photographs), p=self._shares[group])]
@@ -156,6 +170,16 @@ def write_shards(
 def _weigh(label: np.ndarray) -> float:
     """Photographs with large animals, things or bare limbs are rare, so they are shown more often."""
     return 1 + sum(1.5 * ((label == bit).mean() > 0.03) for bit in (ANIMAL, THING, SKIN))
+
+
+def _smear(rng: Generator, rgb: np.ndarray, moving: np.ndarray) -> np.ndarray:
+    """Give the pixels of a boolean mask a straight motion blur."""
+    reach = int(rng.integers(2, 9))
+    line = np.zeros((2 * reach + 1,) * 2, np.float32)
+    line[reach] = 1
+    kernel = cv2.warpAffine(line, cv2.getRotationMatrix2D((reach, reach), rng.uniform(0, 180), 1), line.shape)
+    smeared, share = (cv2.filter2D(np.float32(one), -1, kernel / kernel.sum()) for one in (rgb, moving))
+    return np.uint8(rgb + (2 * share[..., None]).clip(0, 1) * (smeared - rgb))
 
 
 def _crop(
