@@ -37,8 +37,8 @@ from scenivid.perception.scene_model import (
     load_scene_model,
     network_size,
 )
-from scenivid.weights.catalogue import DINO
 from scenivid.weights.download import fetch_published
+from scenivid.weights.extras import DINO
 
 _REGIONS = Path(__file__).with_name("scene_regions.toml")
 _COLOURS = np.array([(0, 0, 0), (255, 140, 120), (255, 255, 0), (0, 80, 255), (0, 255, 0), (255, 0, 255)])

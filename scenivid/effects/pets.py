@@ -174,7 +174,7 @@ def _read_patch(scene: Scene, matrix: Array) -> Array:
     rgb = GRID.then(matrix).read(scene.displayed)
     if scene.light is None:
         return rgb
-    return np.dstack(list(expose(np.ascontiguousarray(np.moveaxis(rgb, 2, 0)), scene.light, 1.0)))
+    return np.dstack([*np.asarray(expose(np.ascontiguousarray(np.moveaxis(rgb, 2, 0)), scene.light, 1.0))])
 
 
 def _is_on_animal(scene: Scene, animals: Plane, outline: Outline) -> bool:

@@ -234,7 +234,7 @@ def host_overlays(request: Request, plan: Plan) -> overlays.OverlayNetwork:
 def host_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
     """The scene model on the CPU; None if its encoder is missing."""
     encoder = models.files.get(DINO.name)
-    return encoder and open_scene_model(encoder, _parses_in_bf16(request, plan))
+    return open_scene_model(encoder, _parses_in_bf16(request, plan)) if encoder else None
 
 
 def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:

@@ -40,7 +40,7 @@ from scenivid.training.segmenter.run import segmentation_loss
 class Recipe:
     """Settings of the decoder's training."""
 
-    run: RunSettings = RunSettings(steps=2000, checkpoint_minutes=1, log_every=100, tensorboard=False)
+    run: RunSettings = RunSettings(steps=2400, checkpoint_minutes=1, log_every=100, tensorboard=False)
     views: int = 4500
     """Each takes 0.9 MB on disk."""
     disguised_views: int = 1100
@@ -158,7 +158,7 @@ def main() -> None:
         write_shards(views.compose, encoder, ordinary, seed)
         write_shards(views.compose_disguised, encoder, disguised, seed + 1)
         write_shards(views.compose_gesture, encoder, gestures, seed + 2)
-    program = DecoderProgram(recipe, shards)
+    program = DecoderProgram(recipe, shards + disguised)  # those count twice
 
     def export(step: int) -> None:
         card = ModelCard(

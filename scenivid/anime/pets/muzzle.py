@@ -36,7 +36,7 @@ _NOISE = 0.08
 """Added to the luma that these shares refer to, so that the noise of dark fur leaves no mark."""
 _LIP_WIDTH = cv.getStructuringElement(cv2.MORPH_ELLIPSE, (9, 9))
 """Anything wider is an open mouth or a marking, which the style draws."""
-_MOUTH_POINTS = map_points(MOUTH_GRID.matrix, np.dstack(np.indices(MOUTH_GRID.size)[::-1]))
+_MOUTH_POINTS = map_points(MOUTH_GRID.matrix, np.indices(MOUTH_GRID.size)[::-1].transpose(1, 2, 0))
 _MOUTH_ZONE = ramp(np.linalg.norm((_MOUTH_POINTS - (0, 1.6)) / (2.6, 1.4), axis=2), 1, 0.7).astype(np.float32)
 
 

@@ -12,7 +12,7 @@ from scenivid.imaging.planes import cv
 INK = (0.1, 0.065, 0.085)
 GRID = View.square(np.zeros(2), 2.6, 40)
 """Centred on the feature, upright, and in its radii."""
-POINTS = map_points(GRID.matrix, np.dstack(np.indices(GRID.size)[::-1]))
+POINTS = map_points(GRID.matrix, np.indices(GRID.size)[::-1].transpose(1, 2, 0))
 """The x and y of its pixels, [h, w, 2]."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""

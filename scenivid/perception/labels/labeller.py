@@ -157,7 +157,7 @@ def _paste_maps(matte: Matte, people: People, maps: Mapping[int, LabelMap], size
     return replace(matte, subjects=subjects, people=everyone, skin=all_skin, hair=hair)
 
 
-def paste_crop(mask: Plane, plane: Plane, seen: Observation, crop: View, size: tuple[int, int]) -> None:
+def paste_crop(mask: Plane, plane: Array, seen: Observation, crop: View, size: tuple[int, int]) -> None:
     """Raise a mask of the frame to a plane of a head's crop. `size` is that of the tracked frame."""
     plane = np.pad(seen.visibility.skin.level * plane[1:-1, 1:-1], 1)
     to_plane = map_to_crop(seen.track.face, crop, size, mask.shape)

@@ -18,6 +18,7 @@ from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp, smoothstep
+from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import MISMATCH_BLUR, MOST_UNSEEN, MaskTrack, find_mismatch, refill
 from scenivid.motion.sampler import FlowSampler
@@ -152,6 +153,7 @@ def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
     failed = ramp(gaussian_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
     if track.scene:
         failed = np.maximum(failed, track.scene.map.confirm(SceneClass.SKIN, seen.skin))
+        is_sure = np.maximum(is_sure, resize_linear(track.scene.map.denied[SceneClass.SKIN], seen.size))
     return np.asarray(wrong * failed * is_sure)
 
 
