@@ -1,8 +1,8 @@
 """The scene model says what a region is, and the people parser says where it ends.
 
 The scene model's borders are too coarse to move a hairline. So it only overrules a class of the parser where
-it sees none of that class nearby. What the class loses goes to those that it does see there.
-It only doubts the parser's background, so that a map that trails behind a figure invents none.
+it sees none of that class nearby. What the class loses goes to those that it does see there, except
+skin. It only doubts the parser's background, so that a map that trails behind a figure invents none.
 """
 
 from __future__ import annotations
@@ -90,14 +90,16 @@ class SceneMap:
         size = parts.shape[1:]
         in_charge = 1 - _find_small_figures(parts)
         denied = in_charge * np.array([resize_linear(one, size) for one in self.denied])
+        claims = self.classes**2 * (1 - self.denied) + np.float32(1e-6)
+        shares = np.array([resize_linear(one, size) for one in claims / claims.sum(0)])
+        shares[SceneClass.SKIN] = 0  # the model takes gloves for hands
+        inherited = shares.sum(0)
         corrected = parts.copy()
         lost = np.zeros(size, np.float32)
         for kind in list(SceneClass)[1:]:
             lost += denied[kind] * parts[PARSER_CLASSES[kind]].sum(0)
-            corrected[PARSER_CLASSES[kind]] *= 1 - denied[kind]
-        claims = self.classes**2 * (1 - self.denied) + np.float32(1e-6)
-        for (heir, *_), share in zip(PARSER_CLASSES.values(), claims / claims.sum(0), strict=True):
-            corrected[heir] += lost * resize_linear(share, size)
+            corrected[PARSER_CLASSES[kind]] *= 1 - inherited * denied[kind]
+        corrected[[members[0] for members in PARSER_CLASSES.values()]] += lost * shares
         rivals = [parser.SKIN, parser.CLOTHES]
         dressed = in_charge * resize_linear(self._rate_dressed(), size)
         corrected[rivals] = _doubt(corrected[rivals], dressed)

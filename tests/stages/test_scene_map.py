@@ -107,6 +107,11 @@ def test_an_arm_is_added_only_if_the_parser_sees_a_trace_of_it(parsed, is_skin):
     assert ((corrected[parser.SKIN] > 0.5) == is_skin).all() and np.allclose(corrected.sum(0), 1)
 
 
+def test_a_glove_that_only_the_scene_model_takes_for_a_hand_is_no_skin():
+    shot = Shot().film(*person(), (THING, (0.5, 0.5, 0.5), CLOTHES, SKIN))
+    assert shot.at("skin") == 0 and shot.at("people") == 1
+
+
 def test_a_thing_that_nobody_holds_stays_in_the_background():
     assert Shot().film(*person(), (THING, SHIRT, BACKGROUND, HELD)).at("subjects") == 0
 
