@@ -133,7 +133,7 @@ class Choices(_StyleOptions):
 
     @classmethod
     def from_json(cls, values: Mapping[str, Any]) -> Choices:
-        """Build the options from a request's JSON values; missing ones come from the style.
+        """Build the options from a request's JSON values; missing ones are as on the command line.
 
         Raises:
             ConfigError: an option is unknown or out of range, or the style is not installed.
@@ -144,24 +144,29 @@ class Choices(_StyleOptions):
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
         if "style" not in values:
-            choices = replace(choices, style=choices._choose_default_style())
-            if (hidden := HIDDEN_BY_ONLY.get(choices.only)) and getattr(choices, hidden) is None:
-                kept: dict[str, Any] = {hidden: "keep"}
-                choices = replace(choices, **kept)
-        has_style = choices.painted is None or choices.over is not None
-        defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
-        return replace(
-            choices, **{name: defaults[name] for name in _ALWAYS_SET if name in defaults.keys() - values}
-        )
+            choices = choices._with_default_style()
+        style = choices.over or ("none" if choices.painted else choices.style)
+        check_style(style)
+        if missing := [name for name in _ALWAYS_SET if name not in values]:
+            defaults = configured_settings(style)
+            return replace(choices, **{name: getattr(defaults, name) for name in missing})
+        return choices
 
-    def _choose_default_style(self) -> str:
-        """The style that the command line would use with these options."""
+    def _with_default_style(self) -> Choices:
+        """Use the style that the command line would use with these options."""
+        if style := configured_style():
+            return replace(self, style=style)
         settings = StylizeSettings(
             hdr=self.hdr or StylizeSettings.hdr,
             like=Path(self.like) if self.like else None,
             character=self.character or (),
         )
-        return DEFAULT_STYLE if resolve_default(settings).look.is_default else SCENE_STYLE
+        changes: dict[str, Any] = {
+            "style": DEFAULT_STYLE if resolve_default(settings).look.is_default else SCENE_STYLE
+        }
+        if (hidden := HIDDEN_BY_ONLY.get(self.only)) and getattr(self, hidden) is None:
+            changes[hidden] = "keep"
+        return replace(self, **changes)
 
     @property
     def uploads(self) -> dict[str, str]:
@@ -260,6 +265,24 @@ class Choices(_StyleOptions):
         return choices.job_settings(source=source).reading
 
 
+def configured_settings(style: str | None = None) -> StylizeSettings:
+    """The settings of a job with no option but its style; `ConfigError` if the configuration is invalid."""
+    return resolve_settings([*(["--style", style] if style else []), "--", str(_VIDEO), str(_VIDEO)])
+
+
+def configured_style() -> str | None:
+    """The style that config.toml or the environment names, which may be a file."""
+    settings = configured_settings()
+    return None if settings.look.is_default else settings.style
+
+
+def check_style(name: object) -> None:
+    """Raise `ConfigError` unless a style is installed or configured, so that a request can't open files."""
+    available = _installed_styles(_styles_version())
+    if name not in available and not (name and name == configured_style()):
+        raise ConfigError(f"no style {name!r}; available: {', '.join(available)}")
+
+
 def _styles_version() -> tuple[object, ...]:
     """A value that changes when a style is installed, edited or removed."""
     try:
@@ -268,17 +291,10 @@ def _styles_version() -> tuple[object, ...]:
         return ()
 
 
-@lru_cache(maxsize=64)
-def _style_options(name: str, version: tuple[object, ...]) -> Mapping[str, Any]:
-    """Return the options that a style sets. Listing the styles is slower than a thumbnail, hence the cache.
-
-    Raises:
-        ConfigError: the style is not installed. File names are refused, so that a request can't open files.
-    """
-    available = [*(entry.name for entry in entries(plugins=False) if entry.is_ready), *plugin_names(), "none"]
-    if name not in available:
-        raise ConfigError(f"no style {name!r}; available: {', '.join(available)}")
-    return StylizeSettings(name).look.options
+@lru_cache(maxsize=1)
+def _installed_styles(version: tuple[object, ...]) -> tuple[str, ...]:
+    """Listing the styles is slower than a thumbnail, hence the cache."""
+    return (*(entry.name for entry in entries(plugins=False) if entry.is_ready), *plugin_names(), "none")
 
 
 def as_paths(files: Mapping[str, str]) -> dict[str, Path]:

@@ -51,8 +51,9 @@ def usage(storage: Storage, queue: Queue, user: str) -> Usage:
 
 
 def free_space(storage: Storage, queue: Queue, user: str, keep: list[str]) -> Usage:
-    """Delete a user's removed jobs for good, and the unused uploads that `keep` doesn't name."""
+    """Delete a user's removed jobs and styles for good, and the unused uploads that `keep` doesn't name."""
     queue.purge(user)
+    saved_styles.purge(storage, user)
     keep_ids = {name.removeprefix(UPLOAD) for name in keep}
     for folder in storage.unused(user, in_use(storage, queue)):
         if folder.name not in keep_ids:
@@ -71,9 +72,10 @@ class Housekeeping:
         self._thread = threading.Thread(target=self._run, name="scenivid-housekeeping", daemon=True)
 
     def start(self) -> None:
-        """Delete the previews that earlier servers left, and start the thread."""
+        """Delete the previews and removed styles that earlier servers left, and start the thread."""
         for user in self._storage.users():
             shutil.rmtree(self._storage.previews(user), ignore_errors=True)
+            saved_styles.purge(self._storage, user)
         self._thread.start()
 
     def close(self) -> None:

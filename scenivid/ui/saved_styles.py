@@ -4,6 +4,7 @@
                           <id>.jpg      the thumbnail
                           <id>.sky      the upload name of its sky, if any; the TOML has the file's name
                           <id>.like     the same for its reference image
+                          <id>.removed  the TOML of the style that was deleted last, which can be restored
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ _MAX_NAME_LENGTH = 60
 """Characters of a saved style's name; the rest is cut off."""
 _FILE_OPTIONS = ("sky", "like")
 """The options of a saved style that can be uploads."""
+_REMOVED = ".removed"
 _log = logging.getLogger(__name__)
 
 
@@ -121,11 +123,26 @@ def style_download(storage: Storage, user: str, style_id: str) -> tuple[str, byt
         return f"{name.stem}.zip", b"".join(stream_zip(members))
 
 
-def delete(storage: Storage, user: str, style_id: str) -> None:
-    """Delete a saved style; raise `InputError` if it is unknown."""
-    file_of(storage, user, style_id, ".toml").unlink()
-    for suffix in ".jpg", *(f".{option}" for option in _FILE_OPTIONS):
-        (storage.saved_styles(user) / f"{style_id}{suffix}").unlink(missing_ok=True)
+def delete(storage: Storage, user: str, style_id: str, undo: bool = False) -> None:
+    """Delete a saved style, or raise `InputError`. With `undo`, it can be restored until the next `purge`."""
+    file = file_of(storage, user, style_id, ".toml")
+    purge(storage, user)
+    file.rename(file.with_suffix(_REMOVED))
+    if not undo:
+        purge(storage, user)
+
+
+def restore(storage: Storage, user: str, style_id: str) -> SavedStyle:
+    """Restore the style that was deleted last; raise `InputError` for any other."""
+    file = file_of(storage, user, style_id, _REMOVED)
+    return _read(storage, user, file.rename(file.with_suffix(".toml")))
+
+
+def purge(storage: Storage, user: str) -> None:
+    """Delete for good the style that could still be restored."""
+    for removed in storage.saved_styles(user).glob(f"*{_REMOVED}"):
+        for file in removed.parent.glob(f"{removed.stem}.*"):
+            file.unlink(missing_ok=True)
 
 
 def _files(storage: Storage, user: str, choices: Choices) -> Files:

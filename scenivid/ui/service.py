@@ -16,14 +16,14 @@ from typing import Any
 from scenivid.engine.default_style import default_style
 from scenivid.engine.resume.states import save_states
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError, InputError
+from scenivid.errors import ConfigError, InputError, ScenividError
 from scenivid.exports.export import Export
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.machine import locks
 from scenivid.styles.paths import resolve_style_file
-from scenivid.styles.zoo import entries
-from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
+from scenivid.styles.zoo import card_of, entries
+from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, configured_settings, configured_style
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
@@ -54,6 +54,8 @@ _WARM_UP_SIDE = 1080
 """Shorter side, in pixels, to which a warm-up reduces an image, because a job may have to wait for it."""
 _LOADING_OPTIONS = ("style", "strength", "inference_size", "quality", "size", "sky", "faces", "only")
 """The options that change which models are loaded, or the size for which they are compiled."""
+_SHOWN_OPTIONS = (*STYLE_OPTIONS, "quality")
+"""The options whose defaults the front end shows."""
 _log = logging.getLogger(__name__)
 
 
@@ -312,13 +314,16 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
 def style_cards() -> list[dict[str, Any]]:
     """Describe the installed styles for the front end's style tiles."""
     items = []
+    cards = {entry.name: entry.card for entry in entries() if entry.is_ready}
     default = default_style()
-    for entry in entries():
-        if not entry.is_ready:
-            continue
-        card, preset = entry.card, resolve_style_file(entry.name)
+    with contextlib.suppress(ScenividError):  # the previews report it
+        if configured := configured_style():
+            cards[configured] = cards.get(configured) or card_of(configured)
+            default = configured
+    for style_name, card in cards.items():
+        preset = resolve_style_file(style_name)
         try:
-            own = StylizeSettings(entry.name)
+            own = StylizeSettings(style_name)
         except ConfigError as exc:
             _log.warning("%s", exc)
             continue
@@ -331,12 +336,12 @@ def style_cards() -> list[dict[str, Any]]:
         }
         sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
         names = [
-            name for name, value in options.items() if name in STYLE_OPTIONS and not isinstance(value, Path)
+            name for name, value in options.items() if name in _SHOWN_OPTIONS and not isinstance(value, Path)
         ]
         items.append(
             {
-                "name": entry.name,
-                "default": entry.name == default,
+                "name": style_name,
+                "default": style_name == default,
                 "about": card.description,
                 "ink": bool(card.params.get("line")) if card.params else False,
                 "lines": DEFAULT_INK if card.ink is None else card.ink,
@@ -353,7 +358,7 @@ def style_cards() -> list[dict[str, Any]]:
 def _configured_options(style: StylizeSettings) -> dict[str, Any]:
     """The options of a style that config.toml or the environment changes in a job."""
     try:
-        job = Choices.from_json({"style": style.style}).settings()
+        job = configured_settings(style.style)
     except ConfigError:  # the previews report it
         return {}
-    return {name: value for name in STYLE_OPTIONS if (value := getattr(job, name)) != getattr(style, name)}
+    return {name: value for name in _SHOWN_OPTIONS if (value := getattr(job, name)) != getattr(style, name)}

@@ -75,7 +75,7 @@ def test_the_row_of_the_cast_edits_each_person(visit, surveys, screen, tmp_path,
     page.locator(".track input").first.fill("0")
     page.get_by_role("button", name="Face 1").click()  # in another frame than their portrait
     expect(row.get_by_role("radio", name="Person 1")).to_be_checked()
-    page.get_by_label("Leave as filmed").check()
+    page.get_by_label("Keep the real face").check()
     page.get_by_role("button", name="Face 2").click()
     expect(row.get_by_role("radio", name="Person 3")).to_be_checked()
     page.get_by_role("group", name="Lips").get_by_label("#c0283c").check()

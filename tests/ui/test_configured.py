@@ -109,3 +109,21 @@ def test_an_invalid_variable_is_named_by_the_preview(client, tmp_path, monkeypat
     answer = client.post("/api/stills", json={"source": source, "style": "none"})
     assert answer.status_code == 422 and "SCENIVID_FACE_RECOGNITION" in answer.json()["error"]
     assert client.get("/api/styles").status_code == 200
+
+
+def test_a_request_takes_what_it_omits_from_the_configuration_and_overrides_the_rest():
+    configure('style = "cel"\nstrength = 0.5\nonly = "people"')
+    settings = Choices.from_json({}).job_settings()
+    assert (settings.style, settings.strength, settings.effects.only) == ("cel", 0.5, "people")
+    settings = Choices.from_json({"style": "ink", "strength": 1, "only": "all"}).job_settings()
+    assert (settings.style, settings.strength, settings.effects.only) == ("ink", 1, None)
+
+
+def test_the_configured_style_is_the_only_file_that_a_request_can_name(client, tmp_path):
+    for name in "mine", "other":
+        (tmp_path / f"{name}.toml").write_text('base = "cel"')
+    configure(f"style = '{tmp_path / 'mine.toml'}'")
+    (default,) = [style["name"] for style in client.get("/api/styles").json() if style["default"]]
+    body = {"source": upload(client, h264_clip(tmp_path / "a.mp4", frames=2)), "style": default}
+    assert " a-mine.mp4 " in client.post("/api/command", json=body).json()["command"]
+    assert client.post("/api/command", json=body | {"style": str(tmp_path / "other.toml")}).status_code == 422

@@ -121,7 +121,7 @@ def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monk
     ):
         for x in 0.3, 0.7, 0.3:
             page.mouse.click(box["x"] + x * box["width"], box["y"] + 0.6 * box["height"])
-            page.get_by_label("Leave as filmed").click()
+            page.get_by_label("Keep the real face").click()
         page.get_by_role("group", name="Skin").get_by_label("#8d5a3c").check()
         page.get_by_role("group", name="Eyes").get_by_label("Another colour").fill("#123456")
     page.get_by_role("group", name="Beard").get_by_label("Goatee").check()

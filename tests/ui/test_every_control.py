@@ -179,7 +179,7 @@ def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty
         page.get_by_role("button", name="Edit faces").click()
     page.get_by_role("button", name="Face 2").click()
     with estimated(page, "keep_face", None):
-        page.get_by_label("Leave as filmed").click()
+        page.get_by_label("Keep the real face").click()
     is_right = np.arange(96) >= 48
     for image in preview(page), result(page, tmp_path):
         for expected, other, side in (weak, strong, ~is_right), (plain, weak, is_right):

@@ -190,3 +190,11 @@ def test_the_language_switch_translates_styles_tooltips_and_errors(page, clip, t
     expect(page.get_by_role("radio", name="水彩")).to_be_attached()
     assert page.evaluate("document.documentElement.lang") == "ja"
     wrong[:] = [text for text in wrong if "status of 422" not in text]
+
+
+def test_the_trim_buttons_cover_no_label_of_the_preview(phone, clip):
+    bring(phone, clip)
+    phone.get_by_label("Trim start").fill("2")
+    button = phone.get_by_role("button", name="Whole video").bounding_box()
+    labels = phone.locator(".wipe figcaption").bounding_box()
+    assert labels["y"] + labels["height"] <= button["y"]

@@ -47,3 +47,17 @@ def test_a_saved_style_belongs_to_its_user_and_can_be_deleted(storage: Storage) 
             saved_styles.delete(storage, user, number)
     saved_styles.delete(storage, "me", kept.id)
     assert saved_styles.load_all(storage, "me") == [] and not list(storage.saved_styles("me").iterdir())
+
+
+def test_only_the_style_that_was_deleted_last_can_be_restored(storage: Storage) -> None:
+    first, second = (saved_styles.save(storage, "me", name, Choices(), b"") for name in "ab")
+    for style in first, second:
+        saved_styles.delete(storage, "me", style.id, undo=True)
+    assert saved_styles.load_all(storage, "me") == []
+    for user, style in ("me", first), ("other", second):
+        with pytest.raises(InputError, match="no saved style"):
+            saved_styles.restore(storage, user, style.id)
+    assert (
+        [saved_styles.restore(storage, "me", second.id)] == saved_styles.load_all(storage, "me") == [second]
+    )
+    assert {file.stem for file in storage.saved_styles("me").iterdir()} == {second.id}

@@ -46,9 +46,17 @@ def add_saved_styles(router: APIRouter, service: UiService) -> None:
         saved = await run_in_threadpool(saved_styles.save, storage, user, name, choices, still.after)
         return saved.as_json()
 
-    @router.delete("/looks/{number}", status_code=204, summary="Delete a saved style")
-    def delete(number: str, user: User) -> None:
-        saved_styles.delete(storage, user, number)
+    @router.delete(
+        "/looks/{number}",
+        status_code=204,
+        summary="Delete a saved style; with ?undo=true it can be restored until the next one is deleted",
+    )
+    def delete(number: str, user: User, undo: bool = False) -> None:
+        saved_styles.delete(storage, user, number, undo)
+
+    @router.post("/looks/{number}/restore", summary="Restore a deleted style")
+    def restore(number: str, user: User) -> dict[str, Any]:
+        return saved_styles.restore(storage, user, number).as_json()
 
     @router.get("/looks/{number}/picture", summary="Get the thumbnail of a saved style")
     def thumbnail(number: str, user: User) -> Response:

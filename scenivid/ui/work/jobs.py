@@ -15,6 +15,7 @@ from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
 from scenivid.renamed import rename_keys, without_removed_keys
+from scenivid.styles.paths import names_file
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
@@ -97,7 +98,8 @@ class UiJob:
 def result_name(source: SourceFile, choices: Choices) -> str:
     """Return the file name of the result, such as `clip-cel.mp4`; raises as `Choices.output_format`."""
     stem = Path(clean_name(source.title)).stem
-    return f"{stem}-{choices.style}{FORMATS[choices.output_format(source.still)][0]}"
+    style = Path(choices.style).stem if names_file(choices.style) else choices.style
+    return f"{stem}-{style}{FORMATS[choices.output_format(source.still)][0]}"
 
 
 class JobStore:

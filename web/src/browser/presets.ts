@@ -7,6 +7,12 @@ import { files } from "./files.ts";
 
 const stored = () => load<Preset[]>("presets") ?? [];
 
+/** The newest comes first: an id is the time of saving. */
+function add(preset: Preset): void {
+  const all = [preset, ...stored()].sort((one, other) => Number(other.id) - Number(one.id));
+  if (!store("presets", all)) throw new Error("The browser has no storage space for this style.");
+}
+
 export const presets: Backend["presets"] = {
   // A preset of a style that the user opened from a file comes back with that file.
   list: async () =>
@@ -26,7 +32,7 @@ export const presets: Backend["presets"] = {
       options: { style, strength, ink, consistency },
       imageUrl: canvas.toDataURL("image/jpeg"),
     };
-    if (!store("presets", [preset, ...stored()])) throw new Error("The browser has no storage space for this style.");
+    add(preset);
   },
 
   remove: async ({ id }) =>
@@ -34,6 +40,8 @@ export const presets: Backend["presets"] = {
       "presets",
       stored().filter(preset => preset.id !== id),
     ),
+
+  restore: async ({ fileUrl, ...preset }) => add(preset),
 };
 
 function styleFile({ name, options: { style, ...rest } }: Preset): string | undefined {

@@ -3,7 +3,7 @@ import { mount } from "../ui/app.tsx";
 import type { Backend, Export, Face, Options, Progress, Style, View } from "../ui/backend.ts";
 import { draw } from "../ui/controls.tsx";
 import { language, t } from "../ui/i18n.ts";
-import { DEFAULTS } from "../ui/state.ts";
+import { DEFAULTS, resolved } from "../ui/state.ts";
 import { type ApiSource, get, post, query, remove, request, runTask, type Task, toApi, toSource } from "./api.ts";
 import { checkModels, previewable } from "./face-models.tsx";
 import { refreshJobs, toProgress, watchJobs } from "./jobs.ts";
@@ -122,7 +122,7 @@ const http: Backend = {
   preview: ({ id: source }, at, options, onUpdate, signal) =>
     runTask(
       "previews",
-      { source, at, watched: true, ...toApi(previewable(options)), draft: options.quality !== "best" },
+      { source, at, watched: true, ...toApi(previewable(options)), draft: resolved(options).quality !== "best" },
       task =>
         onUpdate({
           ...previewProgress(task),
@@ -174,7 +174,8 @@ const http: Backend = {
         fileUrl: one.style_file,
       })),
     save: (name, { id }, at, options) => post("looks", { source: id, at, name, ...options }),
-    remove: ({ id }) => remove(`looks/${id}`),
+    remove: ({ id }) => remove(`looks/${id}?undo=true`),
+    restore: ({ id }) => post(`looks/${id}/restore`),
   },
   keyframes,
 };

@@ -7,7 +7,7 @@ import { Button, CopyButton } from "../ui/controls.tsx";
 import { Alert } from "../ui/errors.tsx";
 import { fileSize, t } from "../ui/i18n.ts";
 import { removed } from "../ui/results.tsx";
-import { backend, clips, failure, imagesOf, jobs, report, settings } from "../ui/state.ts";
+import { backend, clips, failure, imagesOf, jobs, report, settings, sourceIdOf } from "../ui/state.ts";
 import { get, post } from "./api.ts";
 import { FaceModels } from "./face-models.tsx";
 import { connectionError } from "./jobs.ts";
@@ -99,11 +99,9 @@ function Footer() {
     used = disk.value.jobs + uploads;
   const { sky, like } = settings.value,
     { link } = server.value;
-  const keep = [
-    sky,
-    like,
-    ...clips.value.flatMap(({ source, mask, trip }) => [source?.id, mask, ...imagesOf(trip)]),
-  ].filter(Boolean);
+  const keep = [sky, like, ...clips.value.flatMap(one => [sourceIdOf(one), one.mask, ...imagesOf(one.trip)])].filter(
+    Boolean,
+  );
   useLatest(
     async () => (disk.value = await get<typeof disk.value>("disk").catch(() => disk.value)),
     [keep, jobs.value.map(({ state }) => state)],

@@ -270,6 +270,8 @@ export interface Backend {
     list(): Promise<Preset[]>;
     save(name: string, source: Source, at: number, options: Options): Promise<void>;
     remove(preset: Preset): Promise<void>;
+    /** Undoes the last `remove`. */
+    restore(preset: Preset): Promise<void>;
   };
   keyframes?: {
     /** The frame to paint over, as a download; with `options`, it is stylized. */

@@ -1,6 +1,6 @@
 /** Opening files, remembering them across reloads, and starting their jobs. */
 import { batch, effect } from "@preact/signals";
-import type { Job, Painting, Source, Trim } from "./backend.ts";
+import type { Failure, Job, Painting, Source, Trim } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult } from "./playback.ts";
@@ -27,6 +27,7 @@ import {
   type RoundTrip,
   selectedClips,
   setOptions,
+  sourceIdOf,
   styleChanges,
   trimKey,
   trimTo,
@@ -37,6 +38,7 @@ import { load, store } from "./storage.ts";
 /** A clip in `localStorage`, in the format of earlier versions. */
 type StoredClip = {
   name: string;
+  title?: string;
   ticked?: boolean;
   seen: boolean;
   mask?: string | null;
@@ -120,15 +122,23 @@ async function open({ key, file, opening }: Clip): Promise<void> {
     const source = await openFile(file!, { signal, onProgress: progress => updateClip(key, { progress }) });
     signal.throwIfAborted();
     const limit = Math.round((backend.defaultDuration ?? Infinity) * source.rate),
-      { pending } = byKey(key)!;
-    updateClip(key, {
-      source,
-      progress: undefined,
-      frame: undefined,
-      ...(source.frames > 1.2 * limit && trimTo(0, limit, source)),
+      { pending } = byKey(key)!,
+      listed = clips.value.find(one => sourceIdOf(one) === source.id); // after a reload, no clip knows its file
+    const opened = listed?.key ?? key;
+    batch(() => {
+      updateClip(opened, {
+        source,
+        file,
+        error: undefined,
+        progress: undefined,
+        ...(listed ? { selected: true } : { frame: undefined }),
+        ...(!listed && source.frames > 1.2 * limit && trimTo(0, limit, source)),
+      });
+      if (listed) clips.value = clips.value.filter(one => one.key !== key);
+      if (key === currentKey.value && !cameraOpen.value) showClip(byKey(opened));
+      else if (key === currentKey.value) currentKey.value = opened;
     });
-    if (key === currentKey.value && !cameraOpen.value) showClip(clip.value);
-    if (pending) await backend.submit(source, optionsOf(byKey(key), pending)).catch(report);
+    if (pending) await backend.submit(source, optionsOf(byKey(opened), pending)).catch(report);
   } catch (error) {
     if (signal.aborted) return;
     updateClip(key, { error: error as Error, progress: undefined });
@@ -140,7 +150,9 @@ async function open({ key, file, opening }: Clip): Promise<void> {
 
 /** Adds a source that the back end has already. */
 export function addSource(source: Source): void {
-  select([clips.value.find(one => one.source?.id === source.id) ?? newClip(source.title, { source })]);
+  const listed = () => clips.value.find(one => sourceIdOf(one) === source.id);
+  updateClip(listed()?.key ?? null, { source, error: undefined });
+  select([listed() ?? newClip(source.title, { source })]);
 }
 
 export function removeClip({ key, source, opening }: Clip): void {
@@ -201,14 +213,21 @@ export async function openJob({
   playResult();
 }
 
-const find = (id: string) => backend.find?.(id).catch(() => undefined);
+/** After any other error, such as one in the server's configuration, the file is still there. */
+const hasExpired = (error: Failure) => error.status === 404;
+const isKept = (id: string) =>
+  backend.find!(id).then(
+    () => true,
+    error => !hasExpired(error),
+  );
 
 /** A stored clip's keyframes and sheets, without the images that have expired. */
 async function restoreKeyframes({ own, trip: stored }: StoredClip): Promise<Pick<Clip, "trip" | "painted">> {
   const { painted: images = [], taken: active = false, ...rest } = own ?? {};
   const trip = { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)), ...stored };
-  const found = await Promise.all(imagesOf(trip).map(find)),
-    exists = (id?: string) => found.some(one => one && one.id === id);
+  const ids = imagesOf(trip),
+    kept = await Promise.all(ids.map(isKept));
+  const exists = (id = "") => kept[ids.indexOf(id)] ?? false;
   const keep = (list: Painting[]) =>
     list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
   const [past, future] = [trip.past, trip.future].map(edits =>
@@ -233,54 +252,40 @@ const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] =>
   taken: active,
 });
 
+/** A clip whose source has expired is dropped. One that can't be opened now keeps its edits, and shows the error. */
+async function restoreClip(stored: StoredClip): Promise<Clip | undefined> {
+  const { name, title = name, ticked = true, mask = null, keep_face = null, character = null, part } = stored;
+  const edits = { selected: ticked, mask, keep_face, character, ...part, ...(await restoreKeyframes(stored)) };
+  return backend.find!(name).then(
+    source => newClip(source.title, { source, ...edits }),
+    error => (hasExpired(error) ? undefined : newClip(title, { error, unavailableId: name, ...edits })),
+  );
+}
+
+function storeClip(one: Clip): StoredClip {
+  const { key, title, selected, mask, keep_face, character, start, duration, painted, trip } = one;
+  return {
+    name: sourceIdOf(one)!,
+    title,
+    ticked: selected,
+    seen: key === currentKey.value,
+    mask,
+    keep_face,
+    character,
+    part: { start, duration },
+    own: painted && toStored(painted),
+    trip,
+  };
+}
+
 /** Lists the clips of the last visit again, as far as the back end still has them, and keeps the list stored. */
 export async function restoreClips(): Promise<void> {
   if (!backend.persistent) return;
   const stored = load<StoredClip[]>("tray") ?? [];
-  const found = await Promise.all(
-    stored.map(async one => {
-      const { name, ticked = true, mask = null, keep_face = null, character = null, part } = one,
-        source = await find(name);
-      return (
-        source &&
-        newClip(source.title, {
-          source,
-          selected: ticked,
-          mask,
-          keep_face,
-          character,
-          ...part,
-          ...(await restoreKeyframes(one)),
-        })
-      );
-    }),
-  );
+  const found = await Promise.all(stored.map(restoreClip));
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(
-    () =>
-      void store(
-        "tray",
-        clips.value.flatMap(
-          ({ key, source, selected, mask, keep_face, character, start, duration, painted, trip }): StoredClip[] =>
-            source
-              ? [
-                  {
-                    name: source.id,
-                    ticked: selected,
-                    seen: key === currentKey.value,
-                    mask,
-                    keep_face,
-                    character,
-                    part: { start, duration },
-                    own: painted && toStored(painted),
-                    trip,
-                  },
-                ]
-              : [],
-        ),
-      ),
-  );
+  effect(() => void store("tray", clips.value.filter(sourceIdOf).map(storeClip)));
 }
 
 export async function loadPresets(): Promise<void> {

@@ -150,6 +150,20 @@ export function CopyButton({ text, children = t("copy"), ...rest }: Omit<ButtonP
   );
 }
 
+const focus = (element: HTMLElement | null) => element?.focus();
+
+/** Says what was deleted. Its button takes the focus, which the deleted item had. */
+export function Deleted({ title, onUndo }: { title: string; onUndo(): unknown }) {
+  return (
+    <p role="status">
+      {t("deleted", { title })}{" "}
+      <Button ref={focus} onClick={onUndo}>
+        {t("undo")}
+      </Button>
+    </p>
+  );
+}
+
 export function progressText({ fraction, secondsLeft, label }: Progress): string {
   return (
     label ??

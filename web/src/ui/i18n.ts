@@ -24,8 +24,9 @@ export function translator<Texts extends Record<string, string>>(
 export const t = translator({ en, de, es, ja, zh });
 export type Key = keyof typeof en;
 
-/** Built-in styles have translations; others keep their own name and description. */
-export const styleName = (name: string) => (`name_${name}` in en ? t(`name_${name}` as Key) : name);
+/** Built-in styles have translations; others keep their own name and description. A file is named without its folder. */
+export const styleName = (name: string) =>
+  `name_${name}` in en ? t(`name_${name}` as Key) : name.replace(/.*[\\/]/, "");
 export const styleAbout = ({ name, description }: Style) =>
   `about_${name}` in en ? t(`about_${name}` as Key) : description;
 

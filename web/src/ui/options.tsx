@@ -61,12 +61,14 @@ const HINTS: Record<string, Key> = {
 };
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
+type EffectName = "sky" | "glow" | "faces" | "twos" | "auto_exposure" | "captions" | "only";
+
 /** The style's own value is stored as null, so that the next style brings its own. */
-function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure" | "captions">(
-  name: Name,
-  value: Options[Name],
-): void {
-  setOptions({ [name]: value === styleDefaults(options.value.style)[name] ? null : value });
+const unlessDefault = <Name extends EffectName>(name: Name, value: Options[Name]) =>
+  value === styleDefaults(options.value.style)[name] ? null : value;
+
+function setEffect<Name extends EffectName>(name: Name, value: Options[Name]): void {
+  setOptions({ [name]: unlessDefault(name, value) });
 }
 
 /** On a phone, all options but the styles are in a sheet. */
@@ -255,7 +257,7 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
       opened = await openFile(file);
     if (name !== "mask" && !opened.isImage) throw localError(t("error_not_image", { title: file.name }));
     if (name === "mask") updateClip(key, { mask: opened.id });
-    setOptions(name === "mask" ? { only: null } : { [name]: opened.id });
+    setOptions(name === "mask" ? { only: unlessDefault("only", "all") } : { [name]: opened.id });
   }
   return (
     <FileButton
@@ -299,13 +301,13 @@ function Effects() {
       )}
       {supports("only") && (
         <Group label={t("only")}>
-          {([null, "people", "subjects", "background"] as const).map(area => (
+          {(["all", "people", "subjects", "background"] as const).map(area => (
             <Choice
               name="only"
               checked={!mask && only === area}
-              onChange={() => setOptions({ only: area, mask: null })}
+              onChange={() => setOptions({ only: unlessDefault("only", area), mask: null })}
             >
-              {t(`only_${area ?? "all"}`)}
+              {t(`only_${area}`)}
             </Choice>
           ))}
           {!cameraOpen.value && <FileOption name="mask" id={mask ?? null} />}
@@ -316,7 +318,7 @@ function Effects() {
 }
 
 function Output() {
-  const { quality, size } = options.value,
+  const { quality, size } = resolved(options.value),
     { width = 0, height = 0 } = source.value ?? {},
     id = useId();
   const sizes = SIZES.filter(

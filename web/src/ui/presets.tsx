@@ -1,8 +1,9 @@
 /** Styles that the user has saved: compared with the current one, downloaded as a style file, or deleted. */
+import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import type { Options, Preset } from "./backend.ts";
 import { loadPresets } from "./clips.ts";
-import { Button, CopyButton } from "./controls.tsx";
+import { Button, CopyButton, Deleted } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { styleLabel } from "./stage.tsx";
 import {
@@ -30,23 +31,41 @@ export function presetOptions(preset: Preset): Partial<Options> {
   return turnsOn || settings.value.face_recognition === "off" ? { ...own, face_recognition: "off" } : own;
 }
 
+/** The second click of a double click would save a style again, or delete the one that has moved up. */
+function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail < 2 || event.target instanceof HTMLInputElement) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
 export function PresetPanel() {
   const field = useRef<HTMLInputElement>(null),
     options = previewOptions.value,
     of = source.value;
+  const saving = useSignal(false),
+    removed = useSignal<Preset | null>(null);
   function save(event: Event) {
     event.preventDefault();
+    if (saving.value) return;
     const name = field.current!.value.trim() || styleLabel(options);
+    saving.value = true;
     backend
       .presets!.save(name, of!, timeOf(frame.value, of!), options)
       .then(loadPresets)
-      .then(() => (field.current!.value = ""), report);
+      .then(() => (field.current!.value = ""), report)
+      .finally(() => (saving.value = false));
   }
   async function remove(preset: Preset) {
     await backend.presets!.remove(preset);
     if (compared.value?.id === preset.id) compared.value = null;
     await loadPresets();
+    removed.value = preset;
+  }
+  async function restore(preset: Preset) {
+    removed.value = null;
     field.current!.focus();
+    await backend.presets!.restore(preset);
+    await loadPresets();
   }
   const item = (preset: Preset) => {
     const named = (action: string) => ({ "aria-label": `${action}: ${preset.name}` }),
@@ -83,7 +102,7 @@ export function PresetPanel() {
   return (
     <details>
       <summary>{t("your_styles")}</summary>
-      <div class="panel">
+      <div class="panel" onMouseDownCapture={ignoreSecondClick} onClickCapture={ignoreSecondClick}>
         <form class="row" onSubmit={save}>
           <input
             type="text"
@@ -96,6 +115,9 @@ export function PresetPanel() {
             {t("save_style")}
           </button>
         </form>
+        {removed.value && (
+          <Deleted key={removed.value.id} title={removed.value.name} onUndo={() => restore(removed.value!)} />
+        )}
         {presets.value.length > 0 && <ul class="panel">{presets.value.map(item)}</ul>}
       </div>
     </details>

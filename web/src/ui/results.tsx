@@ -3,7 +3,7 @@ import { signal, useSignal } from "@preact/signals";
 import { progressOf, retryWith, SaveAll } from "./actions.tsx";
 import type { Failure, Job } from "./backend.ts";
 import { openJob } from "./clips.ts";
-import { Button, CopyButton, ProgressLine } from "./controls.tsx";
+import { Button, CopyButton, Deleted, ProgressLine } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
 import { canExport, exporting } from "./exports.tsx";
 import { canMeasure, showFlicker } from "./flicker.tsx";
@@ -13,7 +13,6 @@ import { backend, isBusy, jobs } from "./state.ts";
 
 /** The job that was deleted last, which can be restored. */
 export const removed = signal<Job | null>(null);
-const focus = (element: HTMLElement | null) => element?.focus();
 const titleOf = ({ result, source }: Job) => result?.name ?? source.title;
 
 export function Results() {
@@ -27,14 +26,7 @@ export function Results() {
         <h2 id="results-title">{t("results")}</h2>
         {done.length > 1 && <SaveAll class="chip" of={done} />}
       </div>
-      {last && (
-        <p key={last.id} role="status">
-          {t("deleted", { title: titleOf(last) })}{" "}
-          <Button ref={focus} onClick={undo}>
-            {t("undo")}
-          </Button>
-        </p>
-      )}
+      {last && <Deleted key={last.id} title={titleOf(last)} onUndo={undo} />}
       {jobs.value.length ? (
         <ol>
           {jobs.value.map(job => (

@@ -32,7 +32,18 @@ export const DEFAULTS: Options = {
   hdr: null,
 };
 /** What null stands for, unless the style says otherwise. */
-const NEUTRAL = { ...ENGINE_DEFAULTS, sky: "keep", glow: 0, faces: "keep", captions: "stylize", ink: 0.3 } as const;
+const NEUTRAL = {
+  ...ENGINE_DEFAULTS,
+  sky: "keep",
+  glow: 0,
+  faces: "keep",
+  only: "all",
+  captions: "stylize",
+  ink: 0.3,
+} as const;
+
+/** The options that can't be null. They follow the style, until the user changes them. */
+const AMOUNTS = ["strength", "consistency", "inference_size"] as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
@@ -101,6 +112,8 @@ export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   file?: File;
   /** Missing while the file is being opened, and if that failed. */
   source?: Source;
+  /** The id of a stored clip's source, if `error` kept that from opening. */
+  unavailableId?: string;
   progress?: Progress;
   error?: Failure;
   opening?: AbortController;
@@ -168,10 +181,14 @@ export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined
 export async function connect(to: Backend): Promise<void> {
   backend = to;
   capabilities.value = await backend.connect(list => (jobs.value = list));
+  const own = styleDefaults(options.value.style),
+    unchanged = AMOUNTS.filter(name => renameKeys(stored?.dials ?? {})[name] === undefined);
+  settings.value = { ...settings.value, ...Object.fromEntries(unchanged.map(name => [name, own[name]])) };
 }
 
 export const report = (error: unknown): void => void (failure.value = error as Failure);
 export const supports = (option: keyof Options) => capabilities.value.options.includes(option);
+export const sourceIdOf = (one: Clip) => one.source?.id ?? one.unavailableId;
 export const isBusy = (one?: Job) => one?.state === "queued" || one?.state === "running";
 
 /** The time from which on a frame is the first. Files may round times to milliseconds, so these are rounded down. */
@@ -283,19 +300,23 @@ export function setOptions(changes: Partial<Settings>): void {
     failure.value = null;
     lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
   });
-  store("dials", { style: settings.value.style, dials: settings.value });
+  const own = styleDefaults(options.value.style),
+    unchanged = AMOUNTS.filter(name => settings.value[name] === own[name]); // the next visit may have other defaults
+  const dials = { ...settings.value, ...Object.fromEntries(unchanged.map(name => [name, undefined])) };
+  store("dials", { style: settings.value.style, dials });
 }
 
 /** What choosing a style changes. Its own values replace the user's, and those of the previous style go with that style. */
 export function styleChanges(style: string): Partial<Options> {
   const own = styleDefaults(style),
     before = styleDefaults(options.value.style);
-  const effects = (["sky", "glow", "faces", "twos", "only"] as const).filter(name => own[name] !== NEUTRAL[name]);
-  const amounts = (["strength", "consistency", "inference_size"] as const).filter(
-    name => own[name] !== NEUTRAL[name] || options.value[name] === before[name],
-  );
+  const effects = (["sky", "glow", "faces", "twos"] as const).filter(name => own[name] !== NEUTRAL[name]);
+  // What both styles have, as from the server's configuration, isn't their own.
+  const isOwn = (name: keyof typeof NEUTRAL) => own[name] !== NEUTRAL[name] && own[name] !== before[name];
+  const amounts = AMOUNTS.filter(name => isOwn(name) || options.value[name] === before[name]);
   return {
     style,
+    ...(isOwn("only") && { only: null }),
     ...Object.fromEntries([...effects.map(name => [name, null]), ...amounts.map(name => [name, own[name]])]),
   };
 }

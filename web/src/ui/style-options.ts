@@ -13,7 +13,7 @@ export interface StyleOptions {
   glow: number | null;
   faces: "keep" | "anime" | null;
   face_strength: number | null;
-  only: "people" | "subjects" | "background" | null;
+  only: "all" | "people" | "subjects" | "background" | null;
   sky_seed: number | null;
   sky_drift: number | null;
   sky_detect: "careful" | "eager" | null;
