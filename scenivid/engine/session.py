@@ -117,7 +117,8 @@ class Session:
 
     @property
     def applied_effects(self) -> tuple[str, ...]:
-        return tuple(effect.name for effect in EFFECTS if effect.name in self._outcomes.applied)
+        names = dict.fromkeys(effect.name for effect in EFFECTS)  # `faces` has two layers
+        return tuple(name for name in names if name in self._outcomes.applied)
 
     @property
     def characters(self) -> tuple[str, ...]:
