@@ -16,6 +16,7 @@ from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import describe_value, is_number
+from scenivid.machine.times import FrameCount
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.formats import AUDIO_MODES
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ORDERS, TONE_MAPS
@@ -84,6 +85,8 @@ class Option:
         """
         if self.kind == "size":
             OutputSize.parse(value)
+        if self.kind == "time" and isinstance(value, FrameCount):
+            return value
         choices = ", ".join(self.choices)
         is_word = isinstance(value, str) and bool(choices)
         if (is_word and value in self.choices) or not (choices or self.is_numeric):
@@ -167,7 +170,8 @@ class SettingsFields:
     stream: str | None = option(None, "Output", choices=("y4m", "png", "ppm", "jpeg"),
         help="Format written to stdout when OUTPUT is -. [default: y4m]")
     start: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
-        help="Start at this time, such as 12.5 or 1:30.")
+        help="Start at 12.5, 1:30, 98f or 0:00:04:09.")
+    """Like `duration` and `end`, it may hold a `FrameCount` until `resolve_times` has seen the source."""
     duration: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
         help="Stop after this duration.")
     decoder: str = option("auto", "Input", choices=("auto", "decord", "pyav"),
@@ -284,6 +288,8 @@ class SettingsFields:
     captions: str | None = option(None, "Style", choices=("keep", "stylize"),
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="keep shows burnt-in captions and logos as they were filmed. [default: from the style]")
+    end: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
+        help="Stop before this time, in place of --duration.")
 # fmt: on
 
 

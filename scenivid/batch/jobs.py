@@ -31,6 +31,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
 from scenivid.engine.session import Progress, expected_frames
+from scenivid.engine.settings import resolve_times
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
 from scenivid.notes import Note
@@ -272,7 +273,8 @@ class JobRunner:
     def _run_locked(self, index: int, job: Job, record_file: Path, check_lock: LockCheck) -> Result:
         if job.source.exists() and not (job.source.is_file() or job.source.is_dir()):
             raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
-        settings = job.settings
+        settings = resolve_times(job.source, job.settings)
+        job = replace(job, settings=settings)
         record, existing = read_record(record_file, settings.overwrite), output_digest(job.output)
         current = self._fingerprint(job, record.done or record.begun)
         interrupted = record.begun is not None and not record.begun.differences(current)

@@ -146,7 +146,9 @@ STYLE_RULES: Rules = {
     "lut": lambda arguments: arguments["hdr"] != "keep",
 }
 """The options of the commands that stylize, as far as they depend on other options."""
+SPAN_RULES: Rules = {"duration": not_with("end"), "end": not_with("duration")}
 FILE_RULES: Rules = {
+    **SPAN_RULES,
     "fps": has_images("source"),
     "start": _is_moving,
     "decoder": lambda arguments: str(arguments["source"]) != "-",

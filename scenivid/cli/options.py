@@ -153,7 +153,7 @@ _PROGRESS = {
         "--log-file", type=click.Path(path_type=Path, dir_okay=False), expose_value=False,
         callback=_log_file, help="Append all messages to this file, with timestamps."),
 }  # fmt: skip
-_SINGLE_VIDEO = ("start", "duration", "stream")
+_SINGLE_VIDEO = ("start", "duration", "end", "stream")
 """Settings that apply to a single video, and therefore not to `batch`."""
 _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
     "character": click.option(

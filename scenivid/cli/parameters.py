@@ -12,7 +12,7 @@ import click
 
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
-from scenivid.machine.text import parse_time
+from scenivid.machine.times import FORMS, Time, parse_time
 
 
 class NonEmptyPath(click.Path):
@@ -28,15 +28,15 @@ class NonEmptyPath(click.Path):
 
 
 class Seconds(click.ParamType):  # type: ignore[type-arg]
-    """A time: seconds (12.5), or [hours:]minutes:seconds (1:02:03.5)."""
+    """A time or a length: seconds, a frame number or a timecode."""
 
     name = "time"
 
-    def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Fraction:
-        if isinstance(value, Fraction):
+    def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Time:
+        if isinstance(value, Time):
             return value
         if (time := parse_time(str(value))) is None:
-            self.fail(f"{value!r} is not a time: give seconds (12.5) or minutes:seconds (1:02.5)")
+            self.fail(f"{value!r} is not a time: give {FORMS}")
         return time
 
 

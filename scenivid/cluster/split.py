@@ -28,7 +28,7 @@ from scenivid.engine.resume.work_folder import SCAN_FOLDER, open_journal, settin
 from scenivid.engine.run import Report, fingerprint_of, make_report
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, resolve_times
 from scenivid.errors import RESTART_ADVICE, OutputError
 from scenivid.machine import atomic
 from scenivid.stages.colour_memory.flash_note import merge_notes
@@ -101,7 +101,7 @@ def stylize_in_parts(
     """Stylize one video on a pool's workers, split at scene cuts. It raises the errors of `stylize`."""
     started = time.perf_counter()
     target = check_output(output, source, settings.overwrite)
-    settings = settings_for_resume(target, settings)
+    settings = settings_for_resume(target, resolve_times(source, settings))
     fingerprint = fingerprint_of(source, settings)
     with open_journal(target, fingerprint, settings.resume, settings.overwrite) as journal:
         job = SplitJob(source.absolute(), output.absolute(), settings, journal.folder.absolute(), fingerprint)

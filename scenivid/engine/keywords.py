@@ -11,7 +11,7 @@ from typing import Any
 
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine.arguments import is_number
-from scenivid.machine.text import parse_time
+from scenivid.machine.times import FORMS, check_span, parse_time
 from scenivid.options import OPTIONS
 
 _OTHER_KEYWORDS = {
@@ -44,16 +44,19 @@ def check_keywords(names: Iterable[str], known: Sequence[str], owner: str) -> No
 
 
 def convert_times(settings: Any) -> None:
-    """Parse and check the `start` and `duration` of a frozen dataclass, raising `ConfigError`."""
-    for name in "start", "duration":
-        if (value := getattr(settings, name)) is None:
-            continue
-        time = parse_time(value) if isinstance(value, str) else value
-        if time is None:
-            raise ConfigError(f'{name} must be seconds (12.5) or minutes:seconds ("1:02.5"), got {value!r}')
-        object.__setattr__(settings, name, OPTIONS[name].check(name, time))
-    if settings.duration == 0:
-        raise ConfigError("duration must be more than 0 seconds")
+    """Parse and check the `start`, `duration` and `end` of a frozen dataclass, raising `ConfigError`."""
+    for name in "start", "duration", "end":
+        if (value := getattr(settings, name)) is not None:
+            object.__setattr__(settings, name, convert_time(name, value))
+    check_span(settings.duration, settings.end)
+
+
+def convert_time(name: str, value: object) -> Any:
+    """Parse and check the value of the keyword `name`, raising `ConfigError`."""
+    time = parse_time(value) if isinstance(value, str) else value
+    if time is None:
+        raise ConfigError(f"{name} must be {FORMS}, got {value!r}")
+    return OPTIONS["start"].check(name, time)
 
 
 def convert_rates(settings: Any) -> None:

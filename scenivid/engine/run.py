@@ -22,7 +22,7 @@ from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
+from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, resolve_times
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
@@ -124,7 +124,7 @@ def stylize_cached(
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
-    settings = settings_for_resume(target, settings, stylizer)
+    settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer)
     if piped:  # the standard output has no work folder
         opened: AbstractContextManager[Journal] = nullcontext(Journal(target, fingerprint))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
-from scenivid.engine.people.face_point import check_characters, check_face_points
+from scenivid.engine.people.face_point import check_characters, check_face_points, resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, describe_value
@@ -17,6 +17,7 @@ from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
 from scenivid.styles.style_file import StyleFile
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
@@ -180,6 +181,21 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     is_default = settings.look.is_default and "style" not in options
     look = replace(settings.look, inherited=inherited, is_default=is_default)
     return replace(settings, look=look, **options)
+
+
+def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
+    """Return the settings with all their times in seconds, and with a `duration` in place of an `end`.
+
+    Raises:
+        InputError, ConfigError: as in `FrameClock`.
+    """
+    clock = FrameClock(source, settings.reading)
+    start, duration = clock.span(settings.start, settings.duration, settings.end)
+    keep_face = resolve_points(settings.keep_face, clock)
+    character = resolve_points(settings.character, clock)
+    return replace(
+        settings, start=start, duration=duration, end=None, keep_face=keep_face, character=character
+    )
 
 
 def with_keyframes(settings: StylizeSettings, cache: Path, background: str | None = None) -> StylizeSettings:

@@ -20,7 +20,7 @@ from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
@@ -84,6 +84,7 @@ def frames(
             yield from stylize_clips(clips, settings, stylizer=stylizer)
             return
         path = Path(source)
+        settings = resolve_times(path, settings)
         with (
             open_video(path, settings.decoder, settings.start, settings.duration, settings.reading) as reader,
             nullcontext()

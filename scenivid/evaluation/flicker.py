@@ -43,6 +43,7 @@ from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import open_estimator
 from scenivid.options import Option
 from scenivid.stages.pipeline import parallel_map
+from scenivid.video.frame_clock import FrameClock
 
 _log = logging.getLogger(__name__)
 _MIN_SIDE = 32
@@ -84,6 +85,8 @@ class FlickerSettings:
     """The curve from HDR to SDR, as given to stylize."""
     order: str = "auto"
     """The order of an image sequence, as given to stylize."""
+    end: Fraction | None = None
+    """In place of `duration`, as given to stylize."""
 
     def __post_init__(self) -> None:
         convert_times(self)
@@ -148,6 +151,10 @@ def measure_flicker(
     given = {"source": source, "per_frame": per_frame, "output": styled}
     paths = {name: Path(path) for name, path in given.items() if path is not None}
     window = Window(**{item.name: getattr(settings, item.name) for item in fields(Window)})
+    start, duration = FrameClock(Path(source), window.reading).span(
+        window.start, window.duration, settings.end
+    )
+    window = replace(window, start=start, duration=duration)
     with open_lockstep(list(paths.values()), window) as reader:
         height, width = reader.size
         if min(height, width) < _MIN_SIDE:

@@ -18,6 +18,7 @@ from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.machine import atomic
+from scenivid.machine.times import Time
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_numbered
@@ -65,8 +66,9 @@ def compare(
     stacked: bool = False,
     wipe: bool = False,
     vertical: bool = False,
-    start: Fraction | None = None,
-    duration: Fraction | None = None,
+    start: Time | None = None,
+    duration: Time | None = None,
+    end: Time | None = None,
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     strip_location: bool = True,
@@ -93,8 +95,9 @@ def compare(
         stacked: one above the other instead of side by side.
         wipe: show one frame, in which a line wipes from `first` to `second` and back.
         vertical: crop to a vertical 4:5 frame, for phones.
-        start: seconds of `first` to skip; None finds where `second` begins.
-        duration: maximum length in seconds.
+        start: the part of `first` to skip; None finds where `second` begins.
+        duration: maximum length.
+        end: the time of `first` before which to stop, in place of `duration`.
         overwrite: replace an output that exists.
         progress: called with frames done and expected.
         strip_location: leave out the GPS location of `first`.
@@ -126,9 +129,9 @@ def compare(
     atomic.check_output(output, second, overwrite)
     suffix = output.suffix.lower()
     is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
-    animate = bool(wipe or shape or duration) and not is_image
+    animate = bool(wipe or shape or duration or end) and not is_image
     reading = ReadSettings(tone_map=tone_map, order=order)
-    with open_pair(first, second, start, duration, fps, animate, reading) as inputs:
+    with open_pair(first, second, (start, duration, end), fps, animate, reading) as inputs:
         info = inputs.info
         length_s = float(info.duration or _WIPE_PERIOD_S)
         aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]

@@ -17,8 +17,10 @@ import numpy as np
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.content_match import SLACK, ContentMatcher
+from scenivid.machine.times import Time
 from scenivid.pixels import Pixels, convert_depth
 from scenivid.video.container import is_pipe
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.pairing import Edges, Pairing, frame_times, list_pairings, nearest
@@ -78,13 +80,15 @@ class VideoPair:
 def open_pair(
     first: Path,
     second: Path,
-    start: Fraction | None,
-    duration: Fraction | None,
+    span: tuple[Time | None, Time | None, Time | None],
     fps: Fraction | None,
     animate: bool,
     reading: ReadSettings,
 ) -> Iterator[VideoPair]:
-    """Open and align the inputs of `compare`. With `animate`, two still images become a clip."""
+    """Open and align the inputs of `compare`. With `animate`, two still images become a clip.
+
+    `span` is its start, duration and end.
+    """
     paths, notes = (first, second), []
     sequences = [path.is_dir() or is_pattern(path) for path in paths]
     if fps and not any(sequences):
@@ -101,11 +105,16 @@ def open_pair(
         for index in (
             (1, 0) if sequences[0] and not sequences[1] else (0, 1)
         ):  # a sequence takes the rate of a video
-            opened[index] = read(0, start, duration) if index == 0 and is_pipe(first) else read(index)
+            is_read_once = index == 0 and is_pipe(first)
+            opened[index] = read(0, *FrameClock(first).span(*span)) if is_read_once else read(index)
             rate = rate or min(opened[index].info.rate_hz, Fraction(1000))
         a, b = opened[0], opened[1]
         notes += order_notes(a.info, b.info)
         still_a, still_b = a.info.frames == 1, b.info.frames == 1
+        timed = b.info if still_a else a.info
+        image_rate = _STILL_RATE_HZ if still_a and still_b else timed.rate_hz
+        clock = FrameClock(timed.path, replace(reading, rate_hz=image_rate if timed.names else None))
+        start, duration = clock.span(*span)
         if any(map(is_pipe, paths)):
             notes.append(
                 f"a pipe can't be aligned: B is assumed to begin {float(start or 0):g} s into A (--start)"
@@ -117,9 +126,10 @@ def open_pair(
             a.close()
             b.close()
             begin, end = map(_exact, alignment.first[[0, -1]])
+            start, duration = clock.span(_just_before(begin), *span[1:])
             if a.info.duration and end < a.info.duration - _TOLERANCE_S:
                 duration = min(duration or end - begin, end - begin)
-            start, b = _just_before(begin), read(1, _just_before(_exact(alignment.second[0])))
+            b = read(1, _just_before(_exact(alignment.second[0])))
             notes += alignment.notes
         if still_a and not is_pipe(second):
             b = read(1, start, duration)

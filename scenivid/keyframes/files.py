@@ -15,9 +15,10 @@ import numpy as np
 from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, join_names
-from scenivid.machine.text import parse_time
+from scenivid.machine.times import FORMS, FrameCount, parse_time
 from scenivid.pixels import Bitmap
 from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, decode_srgb
 
 _IMAGE_SUFFIXES = (*STILL_SUFFIXES, ".avif")
@@ -36,7 +37,7 @@ class PaintedImage:
     path: Path
     time: Fraction | None = None
     """Seconds after the video's first frame. It binds the image to the first frame at or after that time,
-    however poorly they match. With None, the frame is searched."""
+    however poorly they match. With None, the frame is searched. It may be text, such as "98f"."""
 
     def identify(self) -> list[object]:
         """Return the values on which its keyframes depend."""
@@ -47,14 +48,17 @@ Painted = PaintedImage | Path | str | Sequence[PaintedImage | Path | str]
 """Images, folders of images, and names of the form FILE@TIME."""
 
 
-def list_painted(painted: Painted) -> list[PaintedImage]:
+def list_painted(painted: Painted, clock: FrameClock | None = None) -> list[PaintedImage]:
     """List the images in the order in which they were saved. A bound one is not listed again for its folder.
+
+    Args:
+        clock: that of the video; only frame numbers and timecodes need it.
 
     Raises:
         DataError: there is none, one is missing, or a time is invalid.
     """
     items = [painted] if isinstance(painted, PaintedImage | os.PathLike | str) else painted
-    if not (images := dict.fromkeys(image for item in items for image in _list_item(item))):
+    if not (images := dict.fromkeys(image for item in items for image in _list_item(item, clock))):
         raise DataError("no keyframes were given: name an image or a folder")
     bound = {image.path.resolve() for image in images if image.time is not None}
     kept = (image for image in images if image.time is not None or image.path.resolve() not in bound)
@@ -116,27 +120,29 @@ def read_keyframe(path: Path) -> Bitmap:
     return np.dstack([np.maximum(over_white, 255 - alpha) - (255 - alpha), alpha])
 
 
-def _list_item(item: PaintedImage | Path | str) -> list[PaintedImage]:
-    if not isinstance(item, PaintedImage):
-        item = _parse_item(Path(item))
-    path = Path(item.path)
-    if item.time is None:
+def _list_item(item: PaintedImage | Path | str, clock: FrameClock | None) -> list[PaintedImage]:
+    path, given = (Path(item.path), item.time) if isinstance(item, PaintedImage) else _split_item(Path(item))
+    if given is None:
         return [PaintedImage(file) for file in list_images(path)]
     if path.is_dir():
         raise DataError(f"{path} is a folder: give a time to each of its images, as FILE@TIME")
-    if not 0 <= item.time < math.inf:
-        raise DataError(f"the time of {path} must be 0 seconds or more, got {item.time}")
-    return [PaintedImage(file, Fraction(item.time)) for file in list_images(path)]
+    time = parse_time(given) if isinstance(given, str) else given
+    if time is None:
+        raise DataError(f"{path}: {given!r} is not a time: give {FORMS}")
+    if isinstance(time, FrameCount):
+        assert clock is not None
+        time = clock.seconds(time)
+    if not 0 <= time < math.inf:
+        raise DataError(f"the time of {path} must be 0 seconds or more, got {time}")
+    return [PaintedImage(file, Fraction(time)) for file in list_images(path)]
 
 
-def _parse_item(path: Path) -> PaintedImage:
+def _split_item(path: Path) -> tuple[Path, str | None]:
     """Read FILE or FILE@TIME. A file that has the whole name takes precedence."""
     name, _, text = path.name.rpartition("@")
     if not name or path.exists() or not (path.parent / name).exists():
-        return PaintedImage(path)
-    if (time := parse_time(text)) is None:
-        raise DataError(f"{path}: {text!r} is not a time: give seconds (@12.5) or minutes:seconds (@1:02.5)")
-    return PaintedImage(path.parent / name, time)
+        return path, None
+    return path.parent / name, text
 
 
 def _save_order(path: Path) -> tuple[int, int]:

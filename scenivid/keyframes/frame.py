@@ -19,10 +19,12 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
 from scenivid.machine import atomic
+from scenivid.machine.times import Time
 from scenivid.pixels import Bitmap, convert_depth, interleave
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.video.colour_conversion import ColourConversion
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.rgb import over_black
@@ -93,7 +95,7 @@ def resize_image(image: Any, size: tuple[int, ...]) -> Bitmap:
 
 
 def save_frame(
-    source: Path, time: Fraction, output: Path | None, settings: StylizeSettings
+    source: Path, time: Time, output: Path | None, settings: StylizeSettings
 ) -> tuple[Path, StillFrame]:
     """Export the frame at a time as a PNG file, and return the file's path and the frame.
 
@@ -108,7 +110,7 @@ def save_frame(
     """
     output = output or Path()
     is_folder = check_destination(output, source, settings.overwrite)
-    frame = read_frame(source, time, settings)
+    frame = read_frame(source, FrameClock(source, settings.reading).seconds(time), settings)
     if is_folder:
         output = name_in_folder(output, frame_file_name(source, frame.time))
         atomic.check_output(output, source, settings.overwrite)

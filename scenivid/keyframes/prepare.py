@@ -22,7 +22,7 @@ from typing import Literal
 import numpy as np
 
 from scenivid.engine.run import with_keyframe_time
-from scenivid.engine.settings import StylizeSettings, with_keyframes
+from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframes
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframe_rendering.storage import save_index
@@ -46,6 +46,7 @@ from scenivid.perception.people import release_networks
 from scenivid.perception.people_parser import release_parser
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.video.container import is_pipe
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import probe
 
 ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]
@@ -116,7 +117,9 @@ def keyframe_settings(
     if propagation not in PROPAGATIONS:
         raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {propagation!r}")
     started = perf_counter()
-    source, images = Path(source), list_painted(painted)
+    source = Path(source)
+    settings = resolve_times(source, settings)
+    images = list_painted(painted, FrameClock(source, settings.reading))
     cel_side = _choose_side([image.path for image in images], settings)
     flow_side = cel_side if settings.quality == "best" else settings.inference_size
     decoding = _identify_decoding(source, settings)

@@ -10,7 +10,7 @@ from typing import Literal
 
 import cv2
 
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, resolve_times
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.files import Painted, list_painted
 from scenivid.keyframes.frame import StillFrame, encode_png
@@ -18,6 +18,7 @@ from scenivid.keyframes.paintings import find_paintings
 from scenivid.keyframes.scan import Progress, scan_video
 from scenivid.keyframes.search import FrameSearch
 from scenivid.machine.atomic import write_file
+from scenivid.video.frame_clock import FrameClock
 
 
 @dataclass(frozen=True)
@@ -61,7 +62,9 @@ def locate_keyframes(
         DataError: there is no image, or one can't be used at all. A mismatch is only reported.
         InputError: the video can't be read.
     """
-    source, settings, images = Path(source), settings or StylizeSettings(), list_painted(painted)
+    source = Path(source)
+    settings = resolve_times(source, settings or StylizeSettings())
+    images = list_painted(painted, FrameClock(source, settings.reading))
     search = FrameSearch(source, scan_video(source, settings, progress), settings)
     located = []
     for number, painting in enumerate(find_paintings(images, search, likely, saved), 1):

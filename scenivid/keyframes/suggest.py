@@ -19,7 +19,7 @@ from tempfile import TemporaryDirectory
 import cv2
 import numpy as np
 
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, resolve_times
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane
 from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, resize_image
@@ -120,7 +120,7 @@ def open_key_poses(
     """Read the selected part of a video, and compare its sampled frames."""
     with TemporaryDirectory(prefix="scenivid-") as temporary:
         sampler = FrameSampler(Path(temporary))
-        scan = scan_video(source, settings, progress, sampler)
+        scan = scan_video(source, resolve_times(source, settings), progress, sampler)
         yield KeyPoses(sampler, _list_candidates(sampler.samples), scan)
 
 

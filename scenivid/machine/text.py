@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -63,16 +62,3 @@ def _parse_json(text: str, path: Path, first_line: int, advice: str) -> Any:
         raise ConfigError(f"{path} {place} is not valid JSON ({exc.msg}): {advice}") from exc
     except (ValueError, RecursionError) as exc:  # also a huge number, or endless brackets
         raise ConfigError(f"{path} can't be read: {exc}") from exc
-
-
-def parse_time(text: str) -> Fraction | None:
-    """Parse seconds (12.5 or 12.5s) or [hours:]minutes:seconds (1:02:03.5); None if the text is neither."""
-    if "e" in text.lower() or "/" in text:  # 1e999999999 would take all memory
-        return None
-    try:
-        numbers = [Fraction(part) for part in text[:40].removesuffix("s").split(":")]
-    except ValueError:
-        return None
-    if len(numbers) > 3 or min(numbers) < 0:
-        return None
-    return Fraction(sum(number * 60**power for power, number in enumerate(numbers[::-1])))

@@ -12,6 +12,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
+from scenivid.engine.keywords import convert_time
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError
@@ -19,6 +20,7 @@ from scenivid.machine import atomic
 from scenivid.machine.arguments import check_collection, check_flag_fields
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.styles.zoo import entries
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import open_video
 from scenivid.video.poster import poster_time
 from scenivid.video.rgb import over_black
@@ -39,7 +41,7 @@ class SheetSettings:
     styles: tuple[str, ...] = ()
     """Style names or files; empty for every style that is available on this machine."""
     at: Fraction = Fraction(0)
-    """Time of the frame, in seconds; 0 takes the first frame, or a later one if that is blank."""
+    """Time of the frame, as for `start`; 0 seconds takes the first frame, or a later one if that is blank."""
     width: int = 480
     """Width of each image, in pixels."""
     columns: int | None = None
@@ -52,6 +54,7 @@ class SheetSettings:
 
     def __post_init__(self) -> None:
         check_flag_fields(self, SheetSettings)
+        object.__setattr__(self, "at", convert_time("at", self.at))
         check_collection("styles", self.styles)
         if self.width < 16:
             raise ConfigError(f"width must be at least 16 pixels, got {self.width}")
@@ -78,7 +81,7 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
         raise ConfigError(f"{output}: a contact sheet must be one of {', '.join(SUFFIXES)}")
     atomic.check_output(output, source, settings.overwrite)
     common = settings.look
-    at = settings.at or poster_time(source, common.reading)
+    at = FrameClock(source, common.reading).seconds(settings.at or poster_time(source, common.reading))
     with open_video(source, common.decoder, at or None, None, common.reading) as reader:
         frame, size = next(reader.sdr_clips(1)), reader.info.square_size
         still = reader.info.frames == 1

@@ -16,10 +16,9 @@ from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
-from scenivid.engine.settings import StylizeSettings, check_options
+from scenivid.engine.settings import StylizeSettings, check_options, resolve_times
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command
-from scenivid.machine.text import parse_time
 from scenivid.options import DEFAULT_STYLE, OPTIONS, PROPAGATIONS, SCENE_STYLE
 from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
@@ -186,7 +185,8 @@ class Choices(_StyleOptions):
     @property
     def keyframe_times(self) -> list[Fraction | None]:
         """The time in seconds to which each entry of `painted` is bound, if it is."""
-        return [parse_time(entry.partition("@")[2]) for entry in self.painted or ()]
+        times = (entry.partition("@")[2].removesuffix("s") for entry in self.painted or ())
+        return [Fraction(time) if time else None for time in times]
 
     def output_format(self, still: bool) -> str:
         """Return the output format's name, such as 'mp4' or 'png'; `still` says that the source is an image.
@@ -251,13 +251,15 @@ class Choices(_StyleOptions):
         """
         arguments = replace(self, format=None, hdr="sdr").arguments(False, files=files)
         settings = resolve_settings([*arguments, "--device", device, "--", str(source), str(output)])
+        settings = settings if source is _VIDEO else resolve_times(source, settings)
         return replace(settings, style=self.over or self.style)
 
     def settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO
     ) -> StylizeSettings:
         """As `job_settings`, without the time range and the size, which a preview chooses itself."""
-        return replace(self.job_settings(device, files, source), start=None, duration=None, size=None)
+        settings = self.job_settings(device, files, source)
+        return replace(settings, start=None, duration=None, end=None, size=None)
 
     def resolve_reading(self, source: Path) -> ReadSettings:
         """As `job_settings`, for reading `source` alone, which needs no style and no uploads."""

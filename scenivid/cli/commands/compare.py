@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import Rules, has_images, not_with, only_with
+from scenivid.cli.applicability import SPAN_RULES, Rules, has_images, not_with, only_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
@@ -31,7 +31,7 @@ _RULES: Rules = {
 @click.command(
     "compare",
     cls=Command,
-    rules=(_RULES,),
+    rules=(_RULES, SPAN_RULES),
     examples=(
         "scenivid compare examples/clip.mp4 examples/clip.mp4 side.mp4",
         "scenivid compare examples/clip.mp4 examples/clip.mp4 wipe.mp4 --wipe --duration 2",
@@ -40,7 +40,7 @@ _RULES: Rules = {
     headings={
         "Layout": "stacked wipe alone labels language",
         "Shape": "shape crop size vertical",
-        "Time": "start duration fps order",
+        "Time": "start duration end fps order",
         "Output": "overwrite strip-location audio tone-map",
         **LOGGING_HEADINGS,
     },
@@ -86,6 +86,7 @@ _RULES: Rules = {
 @click.option(
     "--duration", type=Seconds(), help="Stop after this duration; for two images, the clip's length."
 )
+@click.option("--end", type=Seconds(), help="Stop before this time of A, in place of --duration.")
 @click.option(
     "--fps", type=FrameRate(), help="Frame rate of an image sequence. [default: that of the other input]"
 )

@@ -53,6 +53,7 @@ _HEADINGS = {"Result": "output", "Stylized input": "finish painted-fps unchecked
 @progress_options
 @setting_option("start")
 @setting_option("duration")
+@setting_option("end")
 @setting_option("stream")
 def command(
     source: Path,

@@ -12,7 +12,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import STYLE_RULES
+from scenivid.cli.applicability import SPAN_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
@@ -38,7 +38,7 @@ _PATH = click.Path(path_type=Path)
 _SMALLER_SIDE = 960
 """The --long-side to suggest when memory runs out. RAFT's memory grows with its fourth power."""
 _HEADINGS = {
-    "Videos": "source styled per-frame start duration tone-map order",
+    "Videos": "source styled per-frame start duration end tone-map order",
     "Measurement": "quick long-side flow flow-weights device",
     "Output": "report",
     **LOGGING_HEADINGS,
@@ -50,7 +50,7 @@ _HEADINGS = {
     cls=Command,
     examples=("scenivid eval flicker examples/clip.mp4 examples/clip.mp4 --report report/",),
     headings=_HEADINGS,
-    rules=(STYLE_RULES,),
+    rules=(STYLE_RULES, SPAN_RULES),
 )
 @click.argument("videos", metavar="SOURCE STYLIZED", nargs=-1, type=NonEmptyPath())
 @click.option("--source", type=_PATH, help="The original video, in place of SOURCE.")
@@ -66,6 +66,7 @@ _HEADINGS = {
 @setting_option("flow_weights")
 @click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
+@click.option("--end", type=Seconds(), help="The --end that was given to stylize.")
 @shared_options("tone-map order")
 @click.option(
     "--quick",

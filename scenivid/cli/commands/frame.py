@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import not_with
+from scenivid.cli.applicability import SPAN_RULES, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
@@ -22,6 +22,7 @@ from scenivid.cli.options import (
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.errors import count_noun
+from scenivid.machine.times import Time
 from scenivid.options import MAX_SUGGESTED
 
 EXAMPLES = (
@@ -30,14 +31,14 @@ EXAMPLES = (
     "scenivid frame examples/clip.mp4 sheet.png --sheet",
 )
 _HEADINGS = {
-    "Frames": "at suggest sheet start duration order",
+    "Frames": "at suggest sheet start duration end order",
     "Output": "inference-size lut tone-map overwrite",
     **LOGGING_HEADINGS,
 }
 _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet": not_with("at")}
 
 
-@click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES,))
+@click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES, SPAN_RULES))
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=NonEmptyPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
@@ -55,6 +56,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
 )
 @click.option("--start", type=Seconds(), help="Choose key poses from this time on.")
 @click.option("--duration", type=Seconds(), help="Choose key poses from a part of this length.")
+@click.option("--end", type=Seconds(), help="Choose key poses before this time.")
 @click.option(
     "--inference-size",
     type=CountOrWord("auto", "full"),
@@ -70,7 +72,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
 def command(
     source: Path,
     output: Path | None,
-    at: Fraction | None,
+    at: Time | None,
     suggest: int | None,
     sheet: bool,
     as_json: bool,

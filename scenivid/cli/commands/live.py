@@ -18,6 +18,7 @@ from scenivid.cli.options import VIDEO_HEADINGS, json_option, live_options, sett
 from scenivid.cli.parameters import FiniteRange, Seconds
 from scenivid.errors import count_noun
 from scenivid.machine.filenames import resolve_unicode_form
+from scenivid.machine.times import FrameCount, Time
 
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
 _COMMON = "style strength ink sky faces only consistency rate size loop duration host port open"
@@ -44,7 +45,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
     help="Shorter side in pixels. [default: the largest that reaches --rate]",
 )
 @click.option("--loop", is_flag=True, help="Play a file in a loop.")
-@click.option("--duration", type=Seconds(), help="Stop after this duration.")
+@click.option("--duration", type=Seconds(), help="Stop after this duration; frames are counted at --rate.")
 @click.option(
     "--host",
     default="127.0.0.1",
@@ -61,7 +62,7 @@ def command(
     rate: float,
     size: int | None,
     loop: bool,
-    duration: Fraction | None,
+    duration: Time | None,
     host: str,
     port: int,
     browse: bool,
@@ -80,6 +81,8 @@ def command(
     controls = LiveControls(settings_from(options))
     if (file := resolve_unicode_form(Path(source))).exists():
         source = str(file)
+    if isinstance(duration, FrameCount):
+        duration = duration.total(rate) / Fraction(rate)
     live = LiveSettings(rate, size, loop, None if duration is None else float(duration))
 
     def on_resize(status: Status) -> None:

@@ -75,6 +75,7 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
 )
 @setting_option("start")
 @setting_option("duration")
+@setting_option("end")
 @setting_option("stream")
 def command(
     source: Path,
@@ -122,16 +123,18 @@ def _with_keyframes(
     from scenivid.engine.resume.work_folder import protect_stopped_run
     from scenivid.keyframes.files import list_painted, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
+    from scenivid.video.frame_clock import FrameClock
     from scenivid.video.patterns import check_output
 
     has_style = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
-    if has_style and all(read_keyframe(image.path).shape[2] == 3 for image in list_painted(painted)):
+    images = list_painted(painted, FrameClock(source, settings.reading))
+    if has_style and all(read_keyframe(image.path).shape[2] == 3 for image in images):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
         protect_stopped_run(output, settings.resume, settings.overwrite)
     over = settings.style if has_style else None
-    prepared = keyframe_settings(source, painted, settings, shown=shown, over=over, propagation=propagation)
+    prepared = keyframe_settings(source, images, settings, shown=shown, over=over, propagation=propagation)
     if has_style and prepared.style != over:  # the transparency was padding, or holes in a sheet
         terminal.say("--style has no effect, because the keyframes cover their frames")
     return prepared

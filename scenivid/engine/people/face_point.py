@@ -10,11 +10,13 @@ from math import floor
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
-from scenivid.machine.text import parse_time
+from scenivid.machine.times import FrameCount, Time, format_microseconds, parse_time
 from scenivid.options import OPTIONS
+from scenivid.video.frame_clock import FrameClock
 
 _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
-_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+s?))?")
+_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+[sf]?))?")
+FRAME_AFTER_AT = re.compile(r"(?<=@)(?:\d+f|\d+(?::\d+){3})(?=:[^\d]|$)")
 
 
 @dataclass(frozen=True)
@@ -28,13 +30,14 @@ class FacePoint:
 
     @classmethod
     def parse(cls, text: object, start: Fraction | None = None) -> FacePoint:
-        """Read `X%,Y%[@TIME]`, or raise `ConfigError`. The time defaults to `start`."""
-        if match := _POINT.fullmatch(str(text)):
-            x, y = float(match[1]) / 100, float(match[2]) / 100
-            time_s = parse_time(match[3]) if match[3] else Fraction(start or 0)
-            if max(x, y) <= 1 and time_s is not None and time_s <= OPTIONS["start"].maximum:
-                return cls(x, y, time_s)
-        raise ConfigError(f"expected a point of the frame, such as 40%,30% or 40%,30%@1:05; got {text!r}")
+        """Read `X%,Y%[@TIME]`, or raise `ConfigError`. The time defaults to `start`.
+
+        A frame number or a timecode needs `resolve_points` first.
+        """
+        x, y, time = _split_point(text, Fraction(start or 0))
+        if isinstance(time, FrameCount):
+            raise ConfigError(f"{text}: give this time in seconds")
+        return cls(x, y, time)
 
     @classmethod
     def rounded(cls, x: float, y: float, time_s: Fraction | float) -> FacePoint:
@@ -51,7 +54,7 @@ def parse_character(text: str) -> tuple[str | None, CharacterChoices]:
     point, colon, pairs = text.rpartition(":")
     if not colon or "=" in point or "=" not in pairs:
         return None, CharacterChoices.parse(text)
-    FacePoint.parse(point)
+    _split_point(point)
     return point, CharacterChoices.parse(pairs)
 
 
@@ -60,14 +63,34 @@ def list_points(keep_face: Sequence[str] | None, character: Sequence[str] | None
     return [*(keep_face or ()), *(point for point, _ in map(parse_character, character or ()) if point)]
 
 
+def resolve_points(values: Sequence[str] | None, clock: FrameClock) -> tuple[str, ...]:
+    """Replace each frame number or timecode that follows an `@` with the seconds of that frame."""
+
+    def to_seconds(match: re.Match[str]) -> str:
+        time = parse_time(match[0])
+        return match[0] if time is None else format_microseconds(clock.seconds(time))
+
+    return tuple(FRAME_AFTER_AT.sub(to_seconds, value) for value in values or ())
+
+
 def check_face_points(values: object) -> tuple[str, ...] | None:
     """Validate one value of `--keep-face` or a list, and return them as a tuple; None if there are none."""
-    return _check_each("--keep-face", values, FacePoint.parse)
+    return _check_each("--keep-face", values, _split_point)
 
 
 def check_characters(values: object) -> tuple[str, ...] | None:
     """The same for `--character`."""
     return _check_each("--character", values, parse_character)
+
+
+def _split_point(text: object, default: Fraction = Fraction(0)) -> tuple[float, float, Time]:
+    if match := _POINT.fullmatch(str(text)):
+        x, y = float(match[1]) / 100, float(match[2]) / 100
+        time = parse_time(match[3]) if match[3] else default
+        is_valid = isinstance(time, FrameCount) or (time is not None and time <= OPTIONS["start"].maximum)
+        if max(x, y) <= 1 and time is not None and is_valid:
+            return x, y, time
+    raise ConfigError(f"expected a point of the frame, such as 40%,30% or 40%,30%@1:05; got {text!r}")
 
 
 def _check_each(option: str, values: object, parse: Callable[[str], object]) -> tuple[str, ...] | None:

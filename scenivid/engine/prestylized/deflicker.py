@@ -19,7 +19,7 @@ from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.prestylized.reader import PrestylizedReader, is_same_video, to_sdr_image
 from scenivid.engine.run import Report, stylize
 from scenivid.engine.session import Progress
-from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.style_source import PrestylizedSource
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
@@ -82,7 +82,7 @@ def deflicker_settings(
     source: Path, painted: Path, settings: StylizeSettings, checked: bool
 ) -> StylizeSettings:
     """Return the settings with which `stylize` does what `deflicker_video` does; see there for the errors."""
-    settings = replace(settings, style="none")
+    settings = resolve_times(source, replace(settings, style="none"))
     is_single = is_same_video(source, painted)
     if is_single and is_pipe(source) and (settings.effects or settings.like):
         raise ConfigError(

@@ -36,6 +36,7 @@ class _FreeBody(Body):
 def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> None:
     """Add the routes below /api. The server listens on `host`; `key` is None unless phones can reach it."""
     router = APIRouter(prefix="/api")
+    app.state.sources = service.sources  # for `JobBody`
 
     @router.get("/styles", summary="List the installed styles")
     def styles() -> list[dict[str, Any]]:

@@ -13,6 +13,7 @@ from pydantic import Field
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.export import CHOICES, CROP_PATTERN, Export
 from scenivid.ui.api.messages import JOB_OPTIONS, Body, JobBody, User, inline_file
+from scenivid.ui.api.times import resolve_request
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
@@ -63,7 +64,8 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
     def estimate_jobs(
         user: User, body: Annotated[_EstimateBody, Depends(_EstimateBody.read)]
     ) -> dict[str, Any]:
-        choices = Choices.from_json(body.options)
+        first_name = next(iter(body.sources), None)
+        choices = Choices.from_json(resolve_request(service.sources, user, first_name, body.options))
         sources = [service.sources.find(user, name) for name in body.sources]
         measure = partial(service.stills.time_frame, files=service.files(user, choices))
         estimates = estimate(queue, sources, choices, measure)

@@ -16,12 +16,14 @@ from urllib.parse import quote
 
 from fastapi import Depends
 from pydantic import BaseModel, Field, ValidationError
+from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
 
 from scenivid.effects.settings import SKIES
 from scenivid.errors import ConfigError, InputError
 from scenivid.options import OPTIONS, PROPAGATIONS, Option
+from scenivid.ui.api.times import resolve_request
 from scenivid.ui.choices import FORMATS, Choices
 
 _MAX_JSON_BYTES = 2**16
@@ -84,6 +86,8 @@ def _schema(option: Option) -> dict[str, Any]:
         schema = {"type": "integer" if option.kind == "integer" else "number", "minimum": option.minimum}
         if option.maximum < math.inf:
             schema["maximum"] = option.maximum
+    if option.kind == "time":
+        schema = {"oneOf": [schema, {"type": "string"}]}
     if option.kind == "flag":
         schema = {"type": "boolean"}
     if option.choices:
@@ -97,6 +101,7 @@ JOB_OPTIONS: dict[str, Any] = {
     field.name: _schema(OPTIONS[field.name]) for field in fields(Choices) if field.name in OPTIONS
 } | {
     "style": TEXT,
+    "end": _schema(OPTIONS["end"]),
     "sky": TEXT | {"description": f"{', '.join(SKIES)}, or an upload (`upload:…`) with your own image"},
     "mask": TEXT | {"description": "an upload (image or video): white is stylized, black is left unchanged"},
     "like": TEXT | {"description": "an upload with an image whose palette and tone are applied"},
@@ -105,7 +110,7 @@ JOB_OPTIONS: dict[str, Any] = {
         "type": "array",
         "items": TEXT,
         "description": "uploads with painted keyframes of this video, used instead of a style;"
-        " `upload:…@SECONDS` binds one to the frame at that time",
+        " `upload:…@TIME` binds one to the frame at that time",
     },
     "propagation": TEXT | {"enum": list(PROPAGATIONS), "description": "how painted keyframes are moved"},
     "over": TEXT | {"description": "the style that shows through transparent keyframes"},
@@ -119,6 +124,8 @@ JOB_OPTIONS: dict[str, Any] = {
 
 
 Seconds = Annotated[float, Field(ge=0, le=1e6)]
+QueryTime = Annotated[Seconds | str, Field(union_mode="left_to_right")]
+"""Seconds, or text for `resolve_request`."""
 Flag = Annotated[bool, Field(strict=False)]
 
 
@@ -131,8 +138,12 @@ class Body(BaseModel, strict=True, extra="allow"):
     @classmethod
     async def read(cls, request: Request) -> Self:
         """Parse a request; raise `ConfigError` if it is invalid."""
+        values = json_object(await read_body(request, _MAX_JSON_BYTES))
+        if issubclass(cls, JobBody):
+            sources, user = request.app.state.sources, await _user_of(request)
+            values = await run_in_threadpool(resolve_request, sources, user, values.get("source"), values)
         try:
-            return cls.model_validate(json_object(await read_body(request, _MAX_JSON_BYTES)))
+            return cls.model_validate(values)
         except ValidationError as exc:
             raise ConfigError(describe_errors(exc.errors())) from exc
 

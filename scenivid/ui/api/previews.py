@@ -26,6 +26,7 @@ from scenivid.ui.api.messages import (
     Flag,
     FrameBody,
     JobBody,
+    QueryTime,
     Seconds,
     User,
     attachment,
@@ -34,6 +35,7 @@ from scenivid.ui.api.messages import (
     json_object,
     read_body,
 )
+from scenivid.ui.api.times import resolve_request
 from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.service import UiService
@@ -145,9 +147,10 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.get(
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"
     )
-    def cuts(source: str, start: Seconds, end: Seconds, user: User) -> dict[str, list[float]]:
+    def cuts(source: str, start: QueryTime, end: QueryTime, user: User) -> dict[str, list[float]]:
+        times = resolve_request(service.sources, user, source, {"at": [start, end]})["at"]
         file = service.sources.find(user, source, Choices())
-        return {"cuts": cuts_between(file, start, end)}
+        return {"cuts": cuts_between(file, *times)}
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
     def recent_still(token: str, which: str, user: User) -> Response:
@@ -215,14 +218,18 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.get(
         "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"
     )
-    def export_frame(source: str, user: User, at: Seconds = 0.0, options: str | None = None) -> Response:
-        choices = Choices() if options is None else Choices.from_json(json_object(options, "options"))
+    def export_frame(source: str, user: User, at: QueryTime = 0.0, options: str | None = None) -> Response:
+        values = resolve_request(
+            service.sources, user, source, {**json_object(options or "{}", "options"), "at": at}
+        )
+        at_s = values.pop("at")
+        choices = Choices() if options is None else Choices.from_json(values)
         file = service.sources.find(user, source, choices)
         path, reading = file.path, file.reading
         settings = StylizeSettings(deinterlace=reading.deinterlace, fps=reading.rate_hz, order=reading.order)
-        image = read_frame(path, exact_time(at) or Fraction(0), settings)
+        image = read_frame(path, exact_time(at_s) or Fraction(0), settings)
         if options is not None:
-            stylized = service.stills.lossless(file, at, choices, service.files(user, choices))
+            stylized = service.stills.lossless(file, at_s, choices, service.files(user, choices))
             image = replace(image, image=resize_image(interleave(stylized.array[0]), image.image.shape[:2]))
         headers = attachment(frame_file_name(path, image.time))
         return Response(encode_png(image, path), media_type="image/png", headers=headers)

@@ -13,7 +13,7 @@ from scenivid.options import MAX_SUGGESTED
 from scenivid.ui.api.messages import JOB_OPTIONS, JobBody, Seconds, User
 from scenivid.ui.service import UiService
 
-_TRIM = {name: JOB_OPTIONS[name] for name in ("start", "duration")}
+_TRIM = {name: JOB_OPTIONS[name] for name in ("start", "duration", "end")}
 _IMAGES = JOB_OPTIONS["painted"] | {"description": "uploads with redrawn sheets or single frames"}
 
 

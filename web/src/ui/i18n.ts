@@ -49,13 +49,16 @@ export function timecode(frame: number, rate: number): string {
   return `${clock(Number(seconds))}.${decimals}`;
 }
 
-/** The frame number of a time (65.5 or 1:05.5) or of an editor's timecode (0:01:05:12); NaN for other text. */
+/** The frame number of a time (65.5 or 1:05.5), of 98f, or of a timecode (0:01:05:12); NaN for other text. */
 export function parseTimecode(text: string, rate: number): number {
-  if (!/^\s*\d+(:\d+){0,3}([.,]\d+)?\s*$/.test(text)) return NaN;
+  if (/^\s*\d+f\s*$/.test(text)) return parseInt(text, 10);
+  if (!/^\s*\d+((:\d+){3}|(:\d+){0,2}([.,]\d+)?)\s*$/.test(text)) return NaN;
   const parts = text.replace(",", ".").split(":").map(Number),
     frames = parts.length === 4 ? parts.pop()! : null;
   const seconds = parts.reduce((sum, value) => 60 * sum + value);
-  return frames === null ? Math.round(seconds * rate) : seconds * Math.round(rate) + frames;
+  if (frames === null) return Math.round(seconds * rate);
+  const perSecond = Math.max(1, Math.round(rate));
+  return frames < perSecond ? seconds * perSecond + frames : NaN;
 }
 
 export function fileSize(bytes: number): string {

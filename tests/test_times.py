@@ -1,0 +1,179 @@
+"""Frame numbers and timecodes select exactly their frame, wherever a time is given."""
+
+import json
+import re
+import shutil
+import subprocess
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+from PIL import Image
+
+import scenivid
+from scenivid.cli import main
+from scenivid.engine.settings import resolve_times
+from scenivid.keyframes.files import list_painted
+from scenivid.machine.paths import config_file
+from scenivid.machine.times import parse_time
+from scenivid.video.frame_clock import FrameClock
+
+CASES = json.loads((Path(__file__).parent / "times.json").read_text())
+COUNT = 40
+_STEP = 6
+"""Grey levels between two frames, far more than a codec changes."""
+_TIMINGS = {
+    "23.976.mp4": (Fraction(1, 24000), [1001 * n for n in range(COUNT)], 24),
+    "29.97.mkv": (Fraction(1, 1000), [round(n * 1001 / 30) for n in range(COUNT)], 30),
+    "late.mov": (Fraction(1, 30000), [1001 * (n + 7) for n in range(COUNT)], 30),
+    "variable.mkv": (
+        Fraction(1, 1000),
+        [40 * n + 300 * (n > 9) - 25 * max(n - 20, 0) for n in range(COUNT)],
+        25,
+    ),
+}
+"""The time base, the timestamps and the nominal rate of each source."""
+
+
+def write_numbered(path):
+    """Write a source whose frames show their numbers as grey levels."""
+    images = [Image.new("RGB", (64, 48), (_STEP * number,) * 3) for number in range(COUNT)]
+    if path.suffix == ".webp":
+        images[0].save(path, save_all=True, append_images=images[1:], duration=[30, 50] * 20, lossless=True)
+    elif not path.suffix:
+        path.mkdir()
+        for number, image in enumerate(images):
+            image.save(path / f"{1001 + number}.png")
+    else:
+        unit, stamps, rate = _TIMINGS[path.name]
+        with av.open(path, "w") as container:
+            stream = container.add_stream("libx264", rate, {"qp": "0"}, width=64, height=48, time_base=unit)
+            for image, pts in zip(images, stamps, strict=True):
+                frame = av.VideoFrame.from_image(image)
+                frame.pts, frame.time_base = pts, unit
+                container.mux(stream.encode(frame))
+            container.mux(stream.encode())
+    return path
+
+
+def numbers(source, **options):
+    return [round(pixels[24, 8, 0] / _STEP) for pixels, _ in scenivid.frames(source, style="none", **options)]
+
+
+def run(*words):
+    with pytest.raises(SystemExit) as left:
+        main([str(word) for word in words])
+    return left.value.code
+
+
+@pytest.fixture
+def clip(tmp_path):
+    return write_numbered(tmp_path / "23.976.mp4")
+
+
+@pytest.mark.parametrize(("text", "rate", "frame"), CASES["frames"])
+def test_a_frame_number_or_a_timecode_names_its_frame(text, rate, frame):
+    time = parse_time(text)
+    assert time.total(rate) == frame and parse_time(str(time)) == time
+
+
+@pytest.mark.parametrize(("text", "rate"), CASES["refused"])
+def test_other_text_is_refused(text, rate):
+    with pytest.raises(scenivid.ConfigError, match="timecode"):
+        scenivid.StylizeSettings(start=text).start.total(rate)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("node"), reason="needs node")
+def test_the_web_ui_reads_the_same_cases():
+    module = (Path(__file__).parents[1] / "web/src/ui/i18n.ts").read_text()
+    body = re.search(r"function parseTimecode\(.*?\{(\n.*?\n)\}", module, re.DOTALL)[1].replace(")!", ")")
+    cases = json.dumps(CASES["frames"] + CASES["refused"])
+    script = f"console.log(JSON.stringify({cases}.map(([text, rate]) => {{{body}}})))"
+    found = json.loads(subprocess.run(["node", "-e", script], capture_output=True, check=True).stdout)
+    assert found == [frame for *_, frame in CASES["frames"]] + [None] * len(CASES["refused"])
+
+
+@pytest.mark.parametrize("name", [*_TIMINGS, "sequence", "animation.webp"])
+def test_every_range_has_exactly_its_frames(tmp_path, name):
+    source = write_numbered(tmp_path / name)
+    for first in range(0, COUNT, 3):
+        expected = list(range(first, min(first + 2, COUNT)))
+        assert numbers(source, start=f"{first}f", end=f"{first + 2}f") == expected
+        assert numbers(source, start=f"{first}f", duration="2f") == expected
+    rate = round(scenivid.probe(source).rate_hz)
+    assert numbers(source, start="0:00:01:02", duration="0:00:00:03") == [rate + 2, rate + 3, rate + 4]
+    assert len(numbers(source, start=0.51, duration="5f")) == 5
+
+
+@pytest.mark.parametrize("workers", [1, 2])
+def test_stylize_takes_frames_and_an_end(clip, tmp_path, workers):
+    output = tmp_path / "out.mkv"
+    span = "--start", "7f", "--end", "0:00:00:11"
+    assert run("stylize", clip, output, "--style", "none", *span, "--workers", workers) == 0
+    assert numbers(output) == [7, 8, 9, 10]
+
+
+def test_the_other_commands_take_frames(clip, tmp_path):
+    assert run("frame", clip, "--at", "0:00:01:01", tmp_path / "frame.png") == 0
+    assert round(np.asarray(Image.open(tmp_path / "frame.png")).mean() / _STEP) == 25
+    assert run("compare", clip, clip, tmp_path / "both.mkv", "--start", "7f", "--end", "11f") == 0
+    assert numbers(tmp_path / "both.mkv") == [7, 8, 9, 10]
+    assert run("deflicker", clip, clip, tmp_path / "even.mkv", "--duration", "4f", "--consistency", "0") == 0
+    assert len(numbers(tmp_path / "even.mkv")) == 4
+    scenivid.sheet(clip, tmp_path / "sheet.png", scenivid.SheetSettings(("none",), at="25f", labels=False))
+    assert round(Image.open(tmp_path / "sheet.png").getpixel((100, 100))[0] / _STEP) == 25
+
+
+@pytest.mark.usefixtures("own_home")
+def test_an_end_on_the_command_line_replaces_a_configured_duration(clip, tmp_path):
+    config_file().parent.mkdir(parents=True, exist_ok=True)
+    config_file().write_text('[stylize]\nstart = "3f"\nduration = "9f"\n')
+    assert run("stylize", clip, tmp_path / "out.mkv", "--style", "none", "--end", "5f") == 0
+    assert numbers(tmp_path / "out.mkv") == [3, 4]
+
+
+def test_points_and_keyframes_are_bound_to_their_frame(clip, tmp_path):
+    given = scenivid.StylizeSettings(keep_face="40%,30%@7f", character="40%,30%@0:00:01:01:hair=red")
+    settings = resolve_times(clip, given)
+    assert numbers(clip, start=settings.keep_face[0].partition("@")[2])[0] == 7
+    time, choices = settings.character[0].partition("@")[2].split(":")
+    assert numbers(clip, start=time)[0] == 25 and choices == "hair=red"
+    (image := tmp_path / "paint.png").touch()
+    for item in f"{image}@7f", scenivid.PaintedImage(image, "0:00:00:07"):
+        assert list_painted(item, FrameClock(clip))[0].time == Fraction(7 * 1001, 24000)
+
+
+def test_a_batch_resolves_frames_for_each_file_and_stays_finished(tmp_path):
+    (tmp_path / "in").mkdir()
+    for name in _TIMINGS:
+        write_numbered(tmp_path / "in" / name)
+    settings = scenivid.StylizeSettings("none", start="22f", end="25f")
+    for status in "done", "skipped":
+        jobs = scenivid.find_jobs(tmp_path / "in", tmp_path / "out", settings)
+        results = list(scenivid.run_jobs(jobs))
+        assert [result.status for result in results] == [status] * len(_TIMINGS)
+    assert all(numbers(result.output) == [22, 23, 24] for result in results)
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"start": "40f"}, "the last one is 39f"),
+        ({"start": "5f", "end": "5f"}, "end must be later than start"),
+        ({"duration": 1, "end": 2}, "end can't be combined with duration"),
+        ({"duration": "0f"}, "more than 0"),
+        ({"keep_face": "1%,1%@99f"}, "no frame at 99f"),
+    ],
+)
+def test_an_impossible_time_is_refused_before_anything_is_written(clip, tmp_path, options, message):
+    with pytest.raises(scenivid.ScenividError, match=message):
+        scenivid.stylize(clip, tmp_path / "out.mp4", style="none", **options)
+    assert list(tmp_path.glob("*out*")) == []
+
+
+def test_a_pipe_needs_seconds():
+    with pytest.raises(scenivid.ConfigError, match="give times in seconds"):
+        numbers("-", start="3f")
