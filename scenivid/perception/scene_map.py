@@ -34,7 +34,7 @@ _NO_SKIN = (0.4, 0.7)
 """The same for a thing, over which no skin is allowed even beside a hand, since it holds that thing."""
 _ONLY_HAIR = (0.7, 0.9)
 """The same inside hair, since all of a strand is near the skin or the clothes on which it lies."""
-_TRUSTED = (0.1, 0.7)
+_TRUSTED = (0.25, 0.8)
 """A ramp of the trust. A map that the flow has only jolted still decides."""
 _AGREED = (0.6, 0.3)
 """The same for the difference between two models' probabilities."""
@@ -103,6 +103,7 @@ class SceneMap:
         rivals = [parser.SKIN, parser.CLOTHES]
         dressed = in_charge * resize_linear(self._rate_dressed(), size)
         corrected[rivals] = _doubt(corrected[rivals], dressed)
+        corrected[rivals[::-1]] = _doubt(corrected[rivals[::-1]], denied[SceneClass.CLOTHES])
         return _doubt(corrected, denied[SceneClass.BACKGROUND])
 
     def _rate_dressed(self) -> Plane:

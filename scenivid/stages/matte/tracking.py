@@ -53,6 +53,8 @@ _TRAIL = (0.1, 0.4)
 _BACKGROUND = (0.5, 0.2)
 _SURE_SKIN = (0.8, 0.95)
 """The probabilities of a subject and of skin that allow that. Otherwise, a doubtful sleeve would blink."""
+_FOLLOWED = (0.9, 1.0)
+"""The same for the trust in a scene map that denies the skin. A refilled one may have missed a hand."""
 _TRAIL_BLUR = 3.0
 _SOME_STALE = (0.05, 0.3)
 """A blur of `MatteTrack.stale` in pixels, and what remains of it beside a hand that the flow has smeared."""
@@ -153,7 +155,8 @@ def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
     failed = ramp(gaussian_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
     if track.scene:
         failed = np.maximum(failed, track.scene.map.confirm(SceneClass.SKIN, seen.skin))
-        is_sure = np.maximum(is_sure, resize_linear(track.scene.map.denied[SceneClass.SKIN], seen.size))
+        denied = track.scene.map.denied[SceneClass.SKIN] * ramp(track.scene.map.trust, *_FOLLOWED)
+        is_sure = np.maximum(is_sure, resize_linear(denied, seen.size))
     return np.asarray(wrong * failed * is_sure)
 
 
