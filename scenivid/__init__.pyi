@@ -1,5 +1,5 @@
 # The public API. lazy-loader reads this list at run time, and `as` exports a name to type checkers.
-from .batch.jobs import Job as Job
+from .batch.job_spec import Job as Job
 from .batch.jobs import Result as Result
 from .batch.jobs import find_jobs as find_jobs
 from .batch.jobs import run_jobs as run_jobs

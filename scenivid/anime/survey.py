@@ -103,19 +103,17 @@ class Survey:
     """The time and the place of the best view of each, except for those that `include` has added."""
     looks: Mapping[int, Mapping[str, Looks]] = field(default_factory=dict)
     """By the index of each person whose look changes, and by the traits that do."""
+    names: tuple[str, ...] = ()
+    """Their `Character.name`, if several videos share one cast. Those that `include` has added have none."""
 
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:
-        """Group the views into people, of whom the most prominent come first."""
-        views = drop_mixed_views(views)
-        reaches, faded = _follow_heads(views)
-        views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
-        reaches |= dict.fromkeys(_pair_makeovers(views), inf)
-        indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
-        groups = [[views[index] for index in group] for group in _drop_obscured(indices, views, reaches)]
-        groups = [group for group in groups if any(view.is_confirmed for view in group)]
-        groups.sort(key=lambda group: -sum(map(_weigh, group)))
-        best = [max(group, key=_weigh) for group in groups]
+        return cls.of_people(find_people(views))
+
+    @classmethod
+    def of_people(cls, groups: Sequence[Sequence[FaceView]]) -> Survey:
+        """Decide each person's role from their views."""
+        best = [max(group, key=weigh_view) for group in groups]
         looks = list(map(_find_looks, groups))
         return cls(
             tuple(map(_enrol, groups)),
@@ -186,6 +184,18 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
     return views
 
 
+def find_people(views: Sequence[FaceView]) -> list[list[FaceView]]:
+    """Group the views of one video into people, of whom the most prominent come first."""
+    views = drop_mixed_views(views)
+    reaches, faded = _follow_heads(views)
+    views = [replace(view, quality=0.0) if index in faded else view for index, view in enumerate(views)]
+    reaches |= dict.fromkeys(_pair_makeovers(views), inf)
+    indices = group_views([view.appearance for view in views], [view.time_s for view in views], reaches)
+    groups = [[views[index] for index in group] for group in _drop_obscured(indices, views, reaches)]
+    groups = [group for group in groups if any(view.is_confirmed for view in group)]
+    return sorted(groups, key=lambda group: -sum(map(weigh_view, group)))
+
+
 def _follow_heads(views: Sequence[FaceView]) -> tuple[dict[tuple[int, int], float], set[int]]:
     """Pair successive views of one place in one setting, where a turn or a fade has changed the head.
 
@@ -237,12 +247,13 @@ def _drop_obscured(
     return [group for number, group in enumerate(groups) if number not in obscured]
 
 
-def _weigh(view: FaceView) -> float:
+def weigh_view(view: FaceView) -> float:
+    """How much a view counts among those of its person."""
     return (view.quality + _POOR) * view.colours.lighting
 
 
 def _combine_accessories(views: Sequence[FaceView]) -> Accessories:
-    return Accessories.combine([view.accessories for view in views], list(map(_weigh, views)))
+    return Accessories.combine([view.accessories for view in views], list(map(weigh_view, views)))
 
 
 def _enrol(views: Sequence[FaceView]) -> RosterEntry:
@@ -277,13 +288,13 @@ def _average(views: Sequence[FaceView]) -> Role:
     bareness = lerp(1, _COVERED_WEIGHT, ramp(np.array([view.covered for view in views]), *_COVERED))
     complexion = decide_complexion(
         [view.colours for view in views],
-        list(bareness * list(map(_weigh, views))),
+        list(bareness * list(map(weigh_view, views))),
         [view.quality for view in views],
     )
     if not (shaped := [view for view in views if view.shapes]):
         return Role(complexion)
     traits, facial_hair, rims = zip(*(view.shapes for view in shaped if view.shapes), strict=True)
-    weights = np.array([_weigh(view) for view in shaped])
+    weights = np.array([weigh_view(view) for view in shaped])
     worn = [(view.accessories.evidence + _POOR) * view.accessories.views for view in shaped]
     bearded, bespectacled, _ = np.transpose(worn)
     mean = average_traits(traits, weights)

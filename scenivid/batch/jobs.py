@@ -6,14 +6,16 @@ import gc
 import logging
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Literal
 
+from scenivid.batch.job_spec import BatchInputs, Job, JobLock, LockCheck
 from scenivid.batch.records import (
+    FACES_FOLDER,
     RECORDS_FOLDER,
     JobRecord,
     is_earlier_drawing,
@@ -28,17 +30,20 @@ from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.alpha_format import keep_transparency
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, split_file
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.engine.settings import resolve_times
-from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
+from scenivid.errors import Cancelled, ConfigError, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
+from scenivid.machine.arguments import check_flags
 from scenivid.notes import Note
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location, reveals_location
 
 if TYPE_CHECKING:
+    from scenivid.cluster.pool import WorkerPool
     from scenivid.styles.interface import Stylizer
 
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
@@ -48,17 +53,6 @@ _HAS_LOCATION = "already exists, with the GPS location of its source; delete it 
 _DURATION_TOLERANCE_S = 0.1
 """Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True)
-class Job:
-    """One video, image sequence or image to stylize. It can be pickled and sent to another machine."""
-
-    source: Path
-    output: Path
-    settings: StylizeSettings
-    records: Path | None = None
-    """Folder of the records that say which outputs are done; None for `.scenivid` next to the output."""
 
 
 @dataclass(frozen=True)
@@ -81,10 +75,6 @@ class Result:
         return {**vars(self), **paths, "characters": list(self.characters)}
 
 
-LockCheck = Callable[[], None]
-"""Raises an error if another process has taken over the locked job."""
-JobLock = Callable[[Path], AbstractContextManager[LockCheck | None]]
-"""Locks a job, given the path of its record. The context yields None if another process holds the lock."""
 StartCallback = Callable[[int, Job], Progress | None]
 """Called with the index of a job and the job before it runs; may return a progress callback for it."""
 
@@ -95,6 +85,8 @@ def find_jobs(
     settings: StylizeSettings,
     kind: str = "auto",
     passed_over: list[SkippedPath] | None = None,
+    *,
+    one_cast: bool = False,
 ) -> list[Job]:
     """Create a job for every video, image sequence and image under `source`, mirrored under `output`.
 
@@ -105,12 +97,14 @@ def find_jobs(
         kind: whether the images in a folder are a sequence ('frames') or separate ('pictures'); 'auto'
             decides for each folder.
         passed_over: the skipped files and folders are appended to it.
+        one_cast: `run_jobs` surveys all sources together, so that a person is one character in all of them.
 
     Raises:
-        ConfigError: `kind` is unknown.
+        ConfigError: `kind` is unknown, or a point of `character` names a file that is no source.
         InputError: `source` is not a folder, or contains nothing to stylize.
         OutputError: `output` is `source`, or is not a folder.
     """
+    check_flags(one_cast=one_cast)
     source, output = Path(source), Path(output)
     if not source.is_dir():
         raise InputError(
@@ -128,12 +122,18 @@ def find_jobs(
         raise InputError(f"{source} contains no videos, image sequences or images{example}")
     if kind == "auto" and not settings.overwrite:
         sources = keep_separate_images(sources, source, output)
+    inputs = BatchInputs(source, tuple(item.path for item in sources), output / RECORDS_FOLDER)
+    for name, _ in map(split_file, settings.character or ()):
+        if name is not None and not one_cast:
+            raise ConfigError(f"--character: {FILE_NEEDS_ONE_CAST}")
+        if name is not None:
+            inputs.find(name)
     for_video = replace(settings, agreed=output / RECORDS_FOLDER)
     for_sequence = replace(for_video, codec=None, crf=None, preset=None, pixel_format=None, audio="auto")
     for_image = replace(for_sequence, hdr="sdr", encoder="auto")
     by_kind = {"video": for_video, "sequence": for_sequence, "image": for_image}
     jobs = [
-        Job(item.path, target, by_kind[item.kind], output / RECORDS_FOLDER)
+        Job(item.path, target, by_kind[item.kind], inputs.records, inputs if one_cast else None)
         for item, target in zip(sources, outputs_for(sources, source, output), strict=True)
     ]
     taken = {path for job in jobs for path in (job.output, *job.output.parents)}
@@ -188,6 +188,7 @@ def run_jobs(
     Raises:
         Cancelled, KeyboardInterrupt: immediately; finished outputs are kept. Any other error only fails the
             job in which it occurs.
+        ScenividError: with one cast, before the first job, if a point or the cast's record is unusable.
     """
     for result in run_in_order(jobs, stylizer, begun):
         log_kept_location(result.output, result.message)
@@ -200,12 +201,13 @@ def run_in_order(
     """As `run_jobs`, for a caller that shows the results' notes itself."""
     runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
     locked = []
-    for index, job in enumerate(pin_model_versions(jobs, stylizer)):
-        if (result := runner.run(index, job)) is None:
-            locked.append((index, job))
-        else:
-            yield result
-    yield from retry_locked_jobs(locked, runner.run)
+    with prepare_jobs(jobs, stylizer) as prepared:
+        for index, job in enumerate(prepared):
+            if (result := runner.run(index, job)) is None:
+                locked.append((index, job))
+            else:
+                yield result
+        yield from retry_locked_jobs(locked, runner.run)
 
 
 def retry_locked_jobs(
@@ -237,6 +239,34 @@ def local_lock(record: Path) -> Iterator[LockCheck | None]:
     """Lock a job against other processes on this machine; yield None if one of them holds the lock."""
     with locks.hold(record.with_suffix(".lock")) as acquired:
         yield (lambda: None) if acquired else None
+
+
+@contextmanager
+def prepare_jobs(
+    jobs: Iterable[Job],
+    stylizer: Stylizer | None = None,
+    lock: JobLock = local_lock,
+    pool: WorkerPool | None = None,
+) -> Iterator[list[Job]]:
+    """Yield the jobs with what their whole batch decides, and remove its face embeddings afterwards.
+
+    Only an interrupted survey keeps them, so that it can continue.
+    """
+    jobs = pin_model_versions(jobs, stylizer)
+    folders = {job.records / FACES_FOLDER for job in jobs if job.records}
+    try:
+        try:
+            if any(job.inputs for job in jobs):
+                from scenivid.batch.one_cast import cast_jobs  # slow to import
+
+                jobs = cast_jobs(jobs, lock, pool)
+        except (Cancelled, KeyboardInterrupt):
+            folders.clear()
+            raise
+        yield jobs
+    finally:
+        for folder in folders:
+            atomic.discard(folder)
 
 
 @dataclass(frozen=True)
@@ -273,6 +303,8 @@ class JobRunner:
     def _run_locked(self, index: int, job: Job, record_file: Path, check_lock: LockCheck) -> Result:
         if job.source.exists() and not (job.source.is_file() or job.source.is_dir()):
             raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
+        if job.error is not None:
+            raise InputError(job.error)
         settings = resolve_times(job.source, job.settings)
         job = replace(job, settings=settings)
         record, existing = read_record(record_file, settings.overwrite), output_digest(job.output)
@@ -355,8 +387,9 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         return _skipped(job, _UNRECORDED)
     if record.done is None:
         raise OutputError(f"{job.output} already exists and was not made by this batch: {advice}")
+    ignored = ["cast"] if record.lacks_faces else []  # without the face models, there was none
     is_earlier = is_earlier_drawing(record.done, current, job.settings)
-    if not is_earlier and (changes := record.done.differences(current)):
+    if not is_earlier and (changes := record.done.differences(current, ignored)):
         raise OutputError(f"{job.output} already exists, but {'; '.join(changes)}: {advice}")
     if not record.is_intact(job.output):
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack
 from functools import partial
 
+from scenivid.batch.job_spec import Job, JobLock
 from scenivid.batch.jobs import (
-    Job,
-    JobLock,
     JobRunner,
     Result,
     StartCallback,
     local_lock,
-    pin_model_versions,
+    prepare_jobs,
     retry_locked_jobs,
 )
 from scenivid.batch.shards import Claims
@@ -76,9 +76,11 @@ def run_on_pool(
         return result
 
     threads = ThreadPoolExecutor(pool.size, "scenivid-batch")
+    stack = ExitStack()
     try:
+        prepared = stack.enter_context(prepare_jobs(jobs, lock=lock, pool=pool))
         locked = []
-        futures = {threads.submit(run, *item): item for item in enumerate(pin_model_versions(jobs))}
+        futures = {threads.submit(run, *item): item for item in enumerate(prepared)}
         for future in as_completed(futures):
             if (result := future.result()) is None:
                 locked.append(futures[future])
@@ -90,6 +92,7 @@ def run_on_pool(
         raise
     finally:
         threads.shutdown(cancel_futures=True)
+        stack.close()  # last, since a job may write what this removes
 
 
 def _run_in_worker(

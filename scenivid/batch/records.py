@@ -27,6 +27,8 @@ from scenivid.machine import atomic
 from scenivid.styles.interface import Stylizer
 
 RECORDS_FOLDER = ".scenivid"
+FACES_FOLDER = "faces"
+"""Within that, for the face embeddings of a running batch with one cast."""
 VERSION = 2
 """Version of the record format; a file without one has version 1."""
 _UNSTATED_DRAWING = 4

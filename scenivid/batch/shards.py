@@ -23,14 +23,13 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from scenivid.batch.job_spec import Job, LockCheck
 from scenivid.batch.jobs import (
-    Job,
     JobRunner,
-    LockCheck,
     Result,
     StartCallback,
     local_lock,
-    pin_model_versions,
+    prepare_jobs,
     retry_locked_jobs,
 )
 from scenivid.dispatch import stylize_video
@@ -151,8 +150,8 @@ def run_shard(
         One result for every job, with the status "skipped" if another process has done it.
     """
     runner = JobRunner(partial(stylize_video, cache=ModelCache()), on_start, claims, resume=True)
-    ordered = shard.order(pin_model_versions(jobs))
-    yield from retry_locked_jobs(list(enumerate(ordered)), runner.run, claims.poll_s)
+    with prepare_jobs(jobs, lock=claims) as prepared:
+        yield from retry_locked_jobs(list(enumerate(shard.order(prepared))), runner.run, claims.poll_s)
 
 
 def _list_claims(record: Path) -> list[Path]:

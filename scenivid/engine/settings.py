@@ -93,6 +93,7 @@ class StylizeSettings(SettingsFields):
             is_default=is_default,
             preparation=previous.preparation,
             known_orders=previous.known_orders,
+            lineup=previous.lineup,
         )
         vars(self).update(inherited, look=look)
 

@@ -12,7 +12,7 @@ from scenivid.perception import people_tracker
 from scenivid.perception.faces import traits
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.appearance import CUES, Appearance
-from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
+from scenivid.perception.faces.roster import RosterEntry, group_entries, group_views, match_person
 from scenivid.perception.person import HeadPlace, Person, Recognition
 
 SCALES = np.array(list(CUES.values()))
@@ -201,3 +201,21 @@ def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, face, has_m
     tracker = people_tracker.PeopleTracker(SimpleNamespace(has_embedding=has_model), None, people)
     seen = Mock(replaced=0.5, track=Mock(change=0))
     assert tracker._match(Person(0, None, doubt=doubt, role=0), seen, None, face, ()).role == role
+
+
+@pytest.mark.parametrize(
+    ("views", "first", "strangers", "groups"),
+    [
+        ([at(0, 0), at(0, 90), at(3, 10)], [[0], [1], [2]], [], [[0, 2], [1]]),
+        ([at(0, 0), at(2, 90), at(2.1)], [[0], [1], [2]], [], [[0], [1, 2]]),
+        ([at(0, 0), at(0, 20), at(0, 15)], [[0], [1], [2]], [(0, 1)], [[0], [1, 2]]),
+        ([at(0, 0), at(2, 60), at(4, 65)], [[0, 1], [2]], [], [[0, 1, 2]]),
+        ([], [], [], []),
+    ],
+    ids=["one uniform", "a profile", "twins", "a known character", "nobody"],
+)
+def test_the_people_of_several_videos_are_grouped(views, first, strangers, groups):
+    apart = np.zeros((len(views), len(views)), bool)
+    for one, other in strangers:
+        apart[one, other] = apart[other, one] = True
+    assert group_entries(roster(*views), first, apart) == groups

@@ -24,11 +24,12 @@ from scenivid.errors import count_noun
 from scenivid.progress import Meter, ParallelMeter
 
 if TYPE_CHECKING:
-    from scenivid.batch.jobs import Job, Result
+    from scenivid.batch.job_spec import Job
+    from scenivid.batch.jobs import Result
     from scenivid.batch.sources import SkippedPath
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
-_COMMON = "style strength ink sky faces consistency as quality crf workers shard overwrite"
+_COMMON = "style strength ink sky faces consistency as one-cast quality crf workers shard overwrite"
 _RULES = {**STYLE_RULES, "overwrite": not_with("shard"), "shard": not_with("overwrite")}
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
 _MAX_SIMILAR_ROWS = 20
@@ -49,6 +50,12 @@ _MAX_SIMILAR_ROWS = 20
     help="Treat the images of a folder as one image sequence (frames) or as separate images (pictures). auto"
     " chooses frames if they are numbered and have one size.",
 )
+@click.option(
+    "--one-cast",
+    is_flag=True,
+    help="Survey all inputs together, so that a person is one character in every file. A point of --character"
+    " may then name its file, as in take1.mp4:40%,30%@2:hair=red, and applies to that person in all files.",
+)
 @stylize_options
 @worker_options
 @click.option(
@@ -65,6 +72,7 @@ def command(
     source: Path,
     output: Path,
     kind: str,
+    one_cast: bool,
     as_json: bool,
     workers: int | str,
     ray: str | None,
@@ -86,7 +94,8 @@ def command(
     skipped: list[SkippedPath] = []
     if settings.quality == "draft" and settings.size is None:
         terminal.say("a draft video is at most 540p unless you pass --size")
-    jobs = [_drop_inapplicable(context, job) for job in find_jobs(source, output, settings, kind, skipped)]
+    found = find_jobs(source, output, settings, kind, skipped, one_cast=one_cast)
+    jobs = [_drop_inapplicable(context, job) for job in found]
     own_shard = None if shard is None else Shard.parse(shard)
     if own_shard is not None and settings.overwrite:
         raise click.UsageError("--shard can't be combined with --overwrite: empty the output folder first")

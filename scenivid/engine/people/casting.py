@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.shared_cast import survey_with
 from scenivid.anime.survey import Survey
 from scenivid.engine.people.chosen_faces import ChosenFaces
 from scenivid.engine.people.face_point import FacePoint
@@ -11,6 +14,7 @@ from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.perception.people import PeopleModels
+from scenivid.video.reading.reader import VideoReader
 
 _BY_COLOURS = (
     "People are matched across shots by their colours, so one person may become several characters. To match"
@@ -33,14 +37,16 @@ def cast_people(
     """The survey, the chosen faces with their roles in it, and `Report.characters`."""
     parser = host_parser(request, plan)
     survey = request.shot.survey or Survey()
-    if request.reader is not None and can_survey(request.reader):
-        scene = host_scene(request, plan, models)
-        overlays = host_overlays(request, plan)
-        surveyor = Surveyor(request.reader, request.settings, models, parser, overlays, scene)
-        survey = surveyor.finish(request.job_folder)
+    lineup = request.settings.look.lineup
+    if request.reader is not None and (lineup or can_survey(request.reader)):
+        surveyor = open_surveyor(request.reader, request, plan, models)
+        if lineup:
+            survey = survey_with(lineup.members, surveyor.list_people(lineup.views_file))
+        else:
+            survey = surveyor.finish(request.job_folder)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
-        if survey.roster and plan.layered and scene is None:
+        if survey.roster and plan.layered and host_scene(request, plan, models) is None:
             request.notes.append(_BY_PARSER)
     if faces is not None:
         faces, survey = faces.assign_roles(survey, models, parser)
@@ -50,9 +56,19 @@ def cast_people(
         chosen = faces.choose_for_role(role) if faces else CharacterChoices()
         choices = survey.describe(role, has_paints) | chosen
         x, y = place.centre
-        point = FacePoint.rounded(x, y, time_s)
+        point = str(FacePoint.rounded(x, y, time_s))
+        if lineup:
+            point = f"{lineup.source}:{point}"
         if str(choices):
             characters.append(f"{point}:{choices}")
         if changing := [trait for trait in survey.looks.get(role, ()) if getattr(chosen, trait) is None]:
             request.notes.append(_LOOKS.format(point=point, traits=" and ".join(changing)))
+    if lineup and request.reader is not None and not can_survey(request.reader):
+        survey = replace(survey, portraits=())  # so that the hats of a photograph are still examined
     return survey, faces, tuple(characters)
+
+
+def open_surveyor(source: VideoReader, request: Request, plan: Plan, models: PeopleModels) -> Surveyor:
+    """A surveyor with the networks of a run."""
+    parser, overlays = host_parser(request, plan), host_overlays(request, plan)
+    return Surveyor(source, request.settings, models, parser, overlays, host_scene(request, plan, models))

@@ -18,7 +18,7 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
-from scenivid.engine.people.face_point import FacePoint, parse_character
+from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, FacePoint, parse_character, split_file
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
@@ -45,12 +45,21 @@ class _Target:
 
 
 @dataclass(frozen=True)
+class _Guest:
+    """The person that a point in another file of the batch has selected."""
+
+    name: str | None
+    """`Character.name`; None if they aren't in the cast."""
+    role: int | None = None
+
+
+@dataclass(frozen=True)
 class ChosenFaces:
     """Answers for any frame in any order, so that a run may begin anywhere. It is thread-safe."""
 
     kept: Sequence[_Target]
     everyone: CharacterChoices
-    characters: Sequence[tuple[_Target, CharacterChoices]]
+    characters: Sequence[tuple[_Target | _Guest, CharacterChoices]]
     notes: list[str]
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -81,12 +90,16 @@ class ChosenFaces:
 
         kept = [target("--keep-face", point) for point in settings.keep_face or ()]
         everyone = CharacterChoices()
-        characters = []
+        characters: list[tuple[_Target | _Guest, CharacterChoices]] = []
         for point, choices in map(parse_character, settings.character or ()):
             if point is None:
                 everyone |= choices
-            else:
+            elif split_file(point)[0] is None:
                 characters.append((target("--character", point), choices))
+            elif lineup := settings.look.lineup:
+                characters.append((_Guest(lineup.points[point]), choices))
+            else:
+                raise ConfigError(f"--character {point}: {FILE_NEEDS_ONE_CAST}")
         return cls(kept, everyone, characters, notes)
 
     def assign_roles(
@@ -95,7 +108,12 @@ class ChosenFaces:
         """Find each character's person in a survey, and add the characters that it has missed."""
         characters = []
         for target, choices in self.characters:
-            survey, role = survey.include(target.path.read_appearance(models, parser))
+            if isinstance(target, _Target):
+                survey, role = survey.include(target.path.read_appearance(models, parser))
+            elif target.name in survey.names:
+                role = survey.names.index(target.name)
+            else:
+                continue
             characters.append((replace(target, role=role), choices))
         return replace(self, characters=characters), survey
 
@@ -116,6 +134,9 @@ class ChosenFaces:
             return None
         by_role, by_path = [], []
         for target, choices in self.characters:
+            if isinstance(target, _Guest):
+                by_role += [choices] if target.role == person.role else []
+                continue
             seen = self._find(target, pts) if self._needs_path(target, pts, everybody) else None
             if seen is not None and seen.is_same_face(place):
                 by_path.append(choices)

@@ -17,6 +17,8 @@ from scenivid.video.frame_clock import FrameClock
 _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
 _POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+[sf]?))?")
 FRAME_AFTER_AT = re.compile(r"(?<=@)(?:\d+f|\d+(?::\d+){3})(?=:[^\d]|$)")
+_FILE_AND_POINT = re.compile(rf"(.+):({_NUMBER}%, ?{_NUMBER}%.*)", re.DOTALL)
+FILE_NEEDS_ONE_CAST = "a point can name its file only in `scenivid batch --one-cast`"
 
 
 @dataclass(frozen=True)
@@ -50,12 +52,19 @@ class FacePoint:
 
 
 def parse_character(text: str) -> tuple[str | None, CharacterChoices]:
-    """Split `[X%,Y%[@TIME]:]KEY=VALUE,...` into its point, if any, and choices, or raise `ConfigError`."""
+    """Split `[[FILE:]X%,Y%[@TIME]:]KEY=VALUE,...` into any point and its choices, or raise `ConfigError`."""
     point, colon, pairs = text.rpartition(":")
-    if not colon or "=" in point or "=" not in pairs:
+    _, place = split_file(point)
+    if not colon or "=" in place or "=" not in pairs:
         return None, CharacterChoices.parse(text)
-    _split_point(point)
+    _split_point(place)
     return point, CharacterChoices.parse(pairs)
+
+
+def split_file(text: str) -> tuple[str | None, str]:
+    """Split the file that a point names, if any, from the rest. Its name may contain any character."""
+    match = _FILE_AND_POINT.fullmatch(text)
+    return (match[1], match[2]) if match else (None, text)
 
 
 def list_points(keep_face: Sequence[str] | None, character: Sequence[str] | None) -> list[str]:

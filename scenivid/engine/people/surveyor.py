@@ -15,7 +15,7 @@ from math import ceil, inf
 from pathlib import Path
 
 from scenivid.anime.paints.painting import SourceFrame
-from scenivid.anime.survey import FaceView, Survey, view_faces
+from scenivid.anime.survey import FaceView, Survey, find_people, view_faces
 from scenivid.engine.people.face_paths import tracking_size
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -77,7 +77,7 @@ class Surveyor:
         overlay_network: OverlayNetwork,
         scene_model: SceneModel | None = None,
     ) -> None:
-        """`source` is one that `can_survey`, as in `read_frames`."""
+        """`source` is a single image or one that `can_survey`, as in `read_frames`."""
         self._source = source
         self._settings = settings
         self._overlay_network = overlay_network
@@ -103,22 +103,8 @@ class Surveyor:
 
         The source then stays open until the next call, or until `close`.
         """
-        if self.survey is not None:
-            return self.survey
-        if self._frames is None:
-            reading, lut = self._settings.reading, self._settings.lut
-            self._frames = read_frames(
-                self._source, self._remaining, tracking_size(self._source.info), reading, lut
-            )
-        frames, self._frames = self._frames, None  # after an error, it can't continue
-        for index, clip in frames:
-            self._survey_frame(index, clip)
-            self._remaining = [later for later in self._remaining if later > index]
-            if self._remaining and time.monotonic() > deadline:
-                self._frames = frames
-                return None
-        self._report_progress(len(self._indices))
-        self.survey = Survey.of(self._views)
+        if self.survey is None and self._survey_frames(deadline):
+            self.survey = Survey.of(self._views)
         return self.survey
 
     def close(self) -> None:
@@ -140,6 +126,36 @@ class Surveyor:
             with atomic.output_errors(folder):
                 save_states(survey, folder / _FILE)
         return survey
+
+    def list_people(self, file: Path) -> list[list[FaceView]]:
+        """The views of each person. `file` caches them, embeddings included, and may vanish at any time."""
+        with suppress(CheckpointError):
+            return list(load_states(file))
+        with closing(self):
+            self._survey_frames(inf)
+        people = find_people(self._views)
+        with suppress(OSError):
+            file.parent.mkdir(exist_ok=True)
+            with atomic.replacing(file) as part:
+                save_states(people, part)
+        return people
+
+    def _survey_frames(self, deadline: float) -> bool:
+        """Return whether the last frame was reached by the deadline."""
+        if self._frames is None:
+            reading, lut = self._settings.reading, self._settings.lut
+            self._frames = read_frames(
+                self._source, self._remaining, tracking_size(self._source.info), reading, lut
+            )
+        frames, self._frames = self._frames, None  # after an error, it can't continue
+        for index, clip in frames:
+            self._survey_frame(index, clip)
+            self._remaining = [later for later in self._remaining if later > index]
+            if self._remaining and time.monotonic() > deadline:
+                self._frames = frames
+                return False
+        self._report_progress(len(self._indices))
+        return True
 
     def _survey_frame(self, index: int, clip: Clip) -> None:
         if index in self._second_looks:

@@ -49,6 +49,7 @@ _CHANGE_MESSAGES = {
     "network": "the style's weights have changed",
     "grade": "the style's colour grade or LUT has changed",
     "textures": "the style's textures have changed",
+    "cast": "--one-cast or its characters have changed",
     "mask": "the mask has changed",
     "painted_film": "the stylized frames have changed",
 }
@@ -85,6 +86,8 @@ class Fingerprint:
             values["order"] = "auto"  # it has no effect, as for the videos of a batch
         if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
             values["onnx_output_range"] = settings.onnx.output_range
+        if (lineup := settings.look.lineup) and lineup.digest:
+            values["cast"] = lineup.digest
         stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
         return cls(_path_text(source), stat_digest(source), {**stored, "network": weights})
 

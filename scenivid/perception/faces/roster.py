@@ -1,11 +1,11 @@
-"""Tells the people of one video apart: by their faces where it can, and otherwise by their colours."""
+"""Tells people apart: by their faces where it can, and otherwise by their colours."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
-from itertools import combinations, product
+from functools import cache, cached_property
+from itertools import combinations, product, starmap
 from math import inf
 
 import numpy as np
@@ -36,6 +36,8 @@ _RUNNER_UP = 1.2
 """A match by colours is doubtful unless the next person is this many times as far away."""
 _LOYALTY = 0.75
 """A factor of the distance in colours to the person whom a face has been so far."""
+_COMPARED_VIEWS = 3
+"""Of each person in each video, whose colours are compared with those in all other videos."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -118,29 +120,68 @@ def group_views(
             distance = min(distance, np.nextafter(limit, 0))
         colours[first, second] = distance
         colours[second, first] = distance
-    groups = {index: [index] for index in range(len(faces))}
 
-    def compare(pair: tuple[int, int]) -> float:
-        one, other = (groups[number] for number in pair)
+    def compare(one: list[int], other: list[int]) -> float:
         own, theirs = (_sum_embeddings([faces[view] for view in group]) for group in (one, other))
         distance = correct_distance(colours[one][:, other].min(), own, theirs, _CLEAR_GROUP)
         together = [copies[pair] for pair in product(one, other) if frames[pair[0]] == frames[pair[1]]]
         may_merge = 2 * sum(together) >= len(together) or distance <= -_SHOWN_TWICE
         return distance if may_merge else inf
 
-    distances = {pair: compare(pair) for pair in combinations(groups, 2)}
-    while min(distances.values(), default=inf) < limit:
-        kept, merged = min(distances, key=distances.__getitem__)
-        groups[kept] += groups.pop(merged)
-        distances = {
-            pair: compare(pair) if kept in pair else distance
-            for pair, distance in distances.items()
-            if merged not in pair
-        }
+    return _merge_nearest([[index] for index in range(len(faces))], compare, limit)
+
+
+def group_entries(
+    entries: Sequence[RosterEntry], first: Sequence[list[int]], apart: Array
+) -> list[list[int]]:
+    """The indices of each person's entries, which come from the surveys of several videos.
+
+    Args:
+        entries: with their best views first.
+        first: the groups to begin with, which contain each index once.
+        apart: whether two entries are known to be different people, [n, n].
+    """
+    embeddings = [entry.embedding for entry in entries]
+    limit = _NEAR if any(one is not None for one in embeddings) else _NEAR_BY_COLOURS
+    colours = np.full(apart.shape, inf)
+    for one, other in combinations(range(len(entries)), 2):
+        least = correct_distance(0.0, embeddings[one], embeddings[other], CLEAR_FACE)
+        if 0 <= least < limit and not apart[one, other]:  # colours are slow to compare, and faces decide most
+            views = (entries[index].appearances[:_COMPARED_VIEWS] for index in (one, other))
+            colours[one, other] = colours[other, one] = min(starmap(Appearance.distance, product(*views)))
+
+    @cache
+    def combine(group: tuple[int, ...]) -> Array | None:
+        return _sum_embeddings([entries[index] for index in group])
+
+    def compare(one: list[int], other: list[int]) -> float:
+        pairs = np.ix_(one, other)
+        if apart[pairs].any():
+            return inf
+        return correct_distance(colours[pairs].min(), combine(tuple(one)), combine(tuple(other)), CLEAR_FACE)
+
+    return _merge_nearest(first, compare, limit)
+
+
+def _merge_nearest(
+    first: Sequence[list[int]], compare: Callable[[list[int], list[int]], float], limit: float
+) -> list[list[int]]:
+    """Merge the nearest two groups until no two are within `limit`."""
+    groups = dict(enumerate(first))
+    distances = np.full((len(groups), len(groups)), inf)
+    for one, other in combinations(groups, 2):
+        distances[one, other] = compare(groups[one], groups[other])
+    while distances.min(initial=inf) < limit:
+        kept, merged = divmod(int(distances.argmin()), len(distances))
+        groups[kept] = groups[kept] + groups.pop(merged)
+        distances[merged] = distances[:, merged] = inf
+        for number in groups.keys() - {kept}:
+            one, other = sorted((kept, number))
+            distances[one, other] = compare(groups[one], groups[other])
     return [sorted(group) for group in groups.values()]
 
 
-def _sum_embeddings(views: Sequence[Appearance]) -> Array | None:
+def _sum_embeddings(views: Sequence[Appearance | RosterEntry]) -> Array | None:
     embeddings = [view.embedding for view in views if view.embedding is not None]
     return np.sum(embeddings, 0) if embeddings else None
 
