@@ -88,6 +88,8 @@ class TrackSelection:
     """Each cover art stream with its image file."""
     timecode: str | None = None
     """Timecode of the source's first frame."""
+    reel_name: str | None = None
+    """From the timecode track. Editors relink clips by both."""
     captions: list[tuple[OutputTrack, deque[Packet[Any]]]] = field(default_factory=list)
     """Subtitle tracks converted from closed captions, with all their packets."""
     notes: list[str] = field(default_factory=list)
@@ -145,6 +147,7 @@ def select_tracks(
             pass  # FFmpeg can't write their sample descriptions; they share one note
         elif stream.type == "data" and "timecode" in stream.metadata:
             selection.timecode = stream.metadata["timecode"]
+            selection.reel_name = clean_metadata(stream.metadata).get("reel_name")
         elif stream.type == "data" and chapters and getattr(stream, "name", "") == "bin_data":
             pass  # the mov family's chapter track, which the muxer recreates
         elif stream.type == "data" and formats.get(stream.id) != GOPRO_METADATA:

@@ -148,6 +148,8 @@ class SourceTracks:
         stream = self._source.streams[self._info.stream_index]
         kept, own_timecode = _split_timecode(clean_metadata(stream.metadata))
         timecode = own_timecode or self._selection.timecode or _split_timecode(self._source.metadata)[1]
+        if self._selection.reel_name:  # FFmpeg moves it to the timecode track that it creates
+            kept["reel_name"] = self._selection.reel_name
         if timecode is not None:
             kept["timecode"] = start_timecode = advance_timecode(timecode, after, self._info.rate_hz)
             if self._selection.timecode is not None and not self._container.exact_end:
