@@ -135,6 +135,7 @@ class Meter:
 
         def update(done: int, expected: int | None) -> None:
             nonlocal loading
+            expected = _raise_total(expected, done)
             now = self._clock()
             rate, seconds = estimator.update(now, done), now - start
             loading = seconds if loading is None else loading
@@ -191,7 +192,7 @@ class ParallelMeter:
         def update(done: int, expected: int | None) -> None:
             with self._lock:
                 if name in self._active:
-                    self._active[name] = (done, expected, self._active[name][2])
+                    self._active[name] = (done, _raise_total(expected, done), self._active[name][2])
                     self._show(self._state())
 
         return update
@@ -238,6 +239,11 @@ def describe_duration(seconds: float) -> str:
     if seconds < 95 * 60:
         return f"{seconds / 60:.0f} minutes"
     return f"{round(seconds / 1800) / 2:g} hours"
+
+
+def _raise_total(expected: int | None, done: int) -> int | None:
+    """A total may be an estimate, but it is never shown below what is done."""
+    return None if expected is None else max(expected, done)
 
 
 def _format_clock(seconds: float) -> str:

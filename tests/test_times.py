@@ -18,6 +18,7 @@ from scenivid.engine.settings import resolve_times
 from scenivid.keyframes.files import list_painted
 from scenivid.machine.paths import config_file
 from scenivid.machine.times import parse_time
+from scenivid.progress import Meter, ParallelMeter
 from scenivid.video.frame_clock import FrameClock
 
 CASES = json.loads((Path(__file__).parent / "times.json").read_text())
@@ -177,3 +178,19 @@ def test_an_impossible_time_is_refused_before_anything_is_written(clip, tmp_path
 def test_a_pipe_needs_seconds():
     with pytest.raises(scenivid.ConfigError, match="give times in seconds"):
         numbers("-", start="3f")
+
+
+@pytest.mark.parametrize("span", [{}, {"start": "21f"}, {"start": 0.3, "end": "30f"}])
+def test_progress_expects_the_frames_that_a_variable_rate_has(tmp_path, span):
+    source, calls = write_numbered(tmp_path / "variable.mkv"), []
+    report = scenivid.stylize(
+        source, tmp_path / "out.mkv", None, lambda *call: calls.append(call), **span, style="none"
+    )
+    assert {expected for _, expected in calls} == {report.frames}
+
+
+def test_a_total_that_was_too_low_rises_with_the_progress():
+    shown = []
+    Meter(shown.append).begin("clip")(72, 70)
+    ParallelMeter(shown.append, 2).begin("clip")(72, 70)
+    assert [(state.done, state.total) for state in shown] == [(72, 72), (72, 72)]

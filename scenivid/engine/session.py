@@ -45,6 +45,7 @@ from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
+from scenivid.video.pairing import frame_times
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standard_output, open_writer
@@ -103,7 +104,7 @@ class Session:
             self.writer = stack.enter_context(self._open_writer(output))
             self._chain = build(self._make_request(output, stylizer, prestylized, cache or ModelCache()))
             self.resolved = self._list_resolved()
-            self.expected = expected_frames(self._format.info, settings.start, settings.duration)
+            self.expected = _count_frames(self._reader, settings)
             self._resume(output)
             self._resources = stack.pop_all()
 
@@ -144,7 +145,7 @@ class Session:
                     if batch.segment.ends:
                         self._end_segment(done, batch.segment.after)
                 if progress is not None:
-                    progress(done, self.expected)
+                    progress(done, self.expected and max(self.expected, done))
         if not self._journal.finalize:
             self._end_segment(done, ())
         _log.debug("effects applied: %s", ", ".join(self._outcomes.applied) or "none")
@@ -320,8 +321,15 @@ class Session:
                 clips.close()
 
 
+def _count_frames(reader: VideoReader, settings: StylizeSettings) -> int | None:
+    """The number of frames in the run's range, by their timestamps. A pipe has only an estimate."""
+    if (times := frame_times(reader)) is None:
+        return expected_frames(reader.info, settings.start, settings.duration)
+    return len(range(*times.frame_range(settings.start, settings.duration)))
+
+
 def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction | None) -> int | None:
-    """Return the number of frames that a run will read; None if the container has no frame count."""
+    """Estimate the number of frames that a run will read; None if the container has no frame count."""
     if info.frames is None:
         return None
     start = start or Fraction(0)
