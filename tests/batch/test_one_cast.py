@@ -20,6 +20,8 @@ from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import ConfigError, OutputError
+from scenivid.perception.faces.appearance import Appearance
+from scenivid.perception.people_parser import HAIR, people_parser
 from scenivid.weights.wheel import FACES
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")]
@@ -189,3 +191,18 @@ def test_outputs_of_another_cast_and_unusable_records_need_overwrite(takes):
     with pytest.raises(OutputError, match="damaged: pass --overwrite"):
         list(run_jobs(plan(takes)))
     assert [result.status for result in run_jobs(plan(takes, overwrite=True))] == ["done"]
+
+
+def test_dyed_hair_in_an_image_sequence_is_another_look_of_the_same_character(takes, monkeypatch):
+    (takes / "c.mkv").unlink()
+    read = Appearance.read  # face recognition is optional, so everybody gets the same embedding
+    monkeypatch.setattr(Appearance, "read", lambda *head: replace(read(*head), embedding=np.ones(1)))
+    red = PORTRAITS[:, :320]
+    hair = cv2.resize(people_parser()(np.float32(red / 255))[HAIR], (320, 320))[..., None]
+    blue = np.uint8(red + hair * (red[..., ::-1].astype(int) - red))
+    (takes / "dyed").mkdir()
+    for number in range(6):
+        cv2.imwrite(str(takes / f"dyed/{number}.png"), blue[..., ::-1])
+    cast = choices(run_jobs(find_jobs(takes, takes.parent / "out", SETTINGS, one_cast=True)))
+    assert cast["a"] == cast["b"] == replace(cast["dyed"], hair=cast["a"].hair)
+    assert cast["a"].hair[0] > cast["a"].hair[2] and cast["dyed"].hair[0] < cast["dyed"].hair[2]

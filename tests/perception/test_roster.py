@@ -219,3 +219,9 @@ def test_the_people_of_several_videos_are_grouped(views, first, strangers, group
     for one, other in strangers:
         apart[one, other] = apart[other, one] = True
     assert group_entries(roster(*views), first, apart) == groups
+
+
+def test_strangers_in_many_videos_form_no_chain():
+    views = [at(0.2 * step) for step in range(30)]
+    groups = group_entries(roster(*views), [[index] for index in range(30)], np.zeros((30, 30), bool))
+    assert max(map(len, groups)) == 2

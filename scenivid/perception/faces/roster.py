@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache, cached_property
-from itertools import combinations, product, starmap
+from functools import cached_property
+from itertools import combinations, product
 from math import inf
 
 import numpy as np
@@ -136,31 +136,31 @@ def group_entries(
 ) -> list[list[int]]:
     """The indices of each person's entries, which come from the surveys of several videos.
 
+    Groups merge by their mean distance. By their nearest entries, hundreds of strangers would form chains.
+
     Args:
         entries: with their best views first.
         first: the groups to begin with, which contain each index once.
         apart: whether two entries are known to be different people, [n, n].
     """
-    embeddings = [entry.embedding for entry in entries]
-    limit = _NEAR if any(one is not None for one in embeddings) else _NEAR_BY_COLOURS
-    colours = np.full(apart.shape, inf)
+    distances = np.full(apart.shape, inf)
     for one, other in combinations(range(len(entries)), 2):
-        least = correct_distance(0.0, embeddings[one], embeddings[other], CLEAR_FACE)
-        if 0 <= least < limit and not apart[one, other]:  # colours are slow to compare, and faces decide most
-            views = (entries[index].appearances[:_COMPARED_VIEWS] for index in (one, other))
-            colours[one, other] = colours[other, one] = min(starmap(Appearance.distance, product(*views)))
+        if not apart[one, other]:
+            distances[one, other] = distances[other, one] = _compare_entries(entries[one], entries[other])
+    return _merge_nearest(first, lambda one, other: distances[np.ix_(one, other)].mean(), _NEAR_BY_COLOURS)
 
-    @cache
-    def combine(group: tuple[int, ...]) -> Array | None:
-        return _sum_embeddings([entries[index] for index in group])
 
-    def compare(one: list[int], other: list[int]) -> float:
-        pairs = np.ix_(one, other)
-        if apart[pairs].any():
-            return inf
-        return correct_distance(colours[pairs].min(), combine(tuple(one)), combine(tuple(other)), CLEAR_FACE)
-
-    return _merge_nearest(first, compare, limit)
+def _compare_entries(first: RosterEntry, second: RosterEntry) -> float:
+    """As `correct_distance`, up to 1. Two clear faces decide alone, since many strangers dress alike."""
+    embeddings = first.embedding, second.embedding
+    if (by_face := correct_distance(1.0, *embeddings, CLEAR_FACE)) < 0:
+        return by_face
+    if all(one is not None and np.linalg.norm(one) >= CLEAR_FACE for one in embeddings):
+        return min(by_face, 1.0)
+    own, theirs = first.appearances[:_COMPARED_VIEWS], second.appearances[:_COMPARED_VIEWS]
+    pairs = np.array([[one.distance(other) for other in theirs] for one in own])
+    colours = np.concatenate([pairs.min(0), pairs.min(1)]).mean()  # a single pair may agree by chance
+    return min(correct_distance(float(colours), *embeddings, CLEAR_FACE), 1.0)
 
 
 def _merge_nearest(
@@ -181,7 +181,7 @@ def _merge_nearest(
     return [sorted(group) for group in groups.values()]
 
 
-def _sum_embeddings(views: Sequence[Appearance | RosterEntry]) -> Array | None:
+def _sum_embeddings(views: Sequence[Appearance]) -> Array | None:
     embeddings = [view.embedding for view in views if view.embedding is not None]
     return np.sum(embeddings, 0) if embeddings else None
 
