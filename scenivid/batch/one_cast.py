@@ -124,9 +124,11 @@ def _cast_batch(
     if not settings.effects.faces:
         _log.warning("--one-cast has no effect, because no faces are redrawn")
         return list(jobs)
-    if (models := face_models(notes := [], allow_face_models(settings), daily=True)) is None:
+    try:
+        models = _load_models(settings)
+    except CheckpointError:
         if any(map(_list_named_points, jobs)):
-            raise CheckpointError(notes[0])
+            raise
         return list(jobs)  # their reports say so, and they are made again once the models are there
     resolve = cache(partial(_resolve_point, inputs, {job.source: job.settings.reading for job in jobs}))
     characters = (tuple(map(resolve, job.settings.character or ())) for job in jobs)
@@ -311,12 +313,17 @@ def _survey_source(context: WorkerContext, source: _Source, lock: JobLock) -> So
     with lock(source.views_file.parent.with_name(source.views_file.name)) as check_lock:
         if check_lock is None:
             return None
-        if (models := face_models(notes := [], allow_face_models(settings), daily=True)) is None:
-            raise CheckpointError(notes[0])
         with open_video(source.path, how=settings.reading) as reader:
             request = Request(settings, (reader.info.height, reader.info.width), model_cache=context.cache)
-        surveyor = open_surveyor(reader, request, plan_on_host(request), models)
+        surveyor = open_surveyor(reader, request, plan_on_host(request), _load_models(settings))
         return select_views(surveyor.list_people(source.views_file))
+
+
+def _load_models(settings: StylizeSettings) -> PeopleModels:
+    notes: list[str] = []
+    if (models := face_models(notes, allow_face_models(settings), daily=True)) is None:
+        raise CheckpointError(notes[0])
+    return models
 
 
 def _list_named_points(job: Job) -> list[str]:
