@@ -1,11 +1,11 @@
 """Draw held-out heads with two versions, for a blind comparison.
 
     PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP... [--scene]]
-                                                 [--stills N...]
+                                                 [--stills N... [--whole]]
 
 The heads are the fifth of FACES that no model was trained on or, with --clips, those that a detector finds
 in the last second of a clip. With --scene, the other version is CHECKOUT's `scene` instead of its `anime`.
---stills takes that many stills of each clip instead, at fixed intervals, around the largest head.
+--stills takes that many stills of each clip instead, at fixed intervals, around the largest head or --whole.
 DIR receives the whole results, which a later run reuses, and:
 
     blind-*.png   numbered groups of the source and then the two results, in random order
@@ -21,10 +21,11 @@ import shutil
 from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 from faces import read_frames
-from PIL import Image, ImageDraw
+from PIL import Image, ImageDraw, ImageOps
 from programs import HERE, draw_photos, stylize
 from subjects.labels import is_held_out
 
@@ -44,12 +45,21 @@ _CROP_UNITS = 3.3
 _STILL_UNITS = 9
 """The side of a still, in the same."""
 _HEAD_AT = (0.5, 0.38)
-_PANEL_PX = 256
-_COLUMNS = 2
-_ROWS = 3
 
 Panels = dict[str, Image.Image]
 """One head in the source and in each version."""
+
+
+class Layout(NamedTuple):
+    """The width and height of a panel, and the groups of panels on a sheet."""
+
+    panel: tuple[int, int]
+    columns: int
+    rows: int
+
+
+_HEADS = Layout((256, 256), 2, 3)
+_WHOLE_FRAMES = Layout((504, 896), 1, 1)
 
 
 def draw_held_out(data: Path, trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
@@ -85,7 +95,9 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
             yield title, {name: Image.fromarray(frame).crop(box) for name, frame in frames.items()}
 
 
-def draw_stills(clip: Path, count: int, trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
+def draw_stills(
+    clip: Path, count: int, trees: dict[str, Path], out: Path, is_whole: bool
+) -> Iterator[tuple[str, Panels]]:
     title = f"{clip.parent.name}-{clip.stem}"
     videos = {"source": clip} | {name: _render(clip, name, tree, out) for name, tree in trees.items()}
     length = sum(1 for _ in read_frames(clip))
@@ -97,7 +109,7 @@ def draw_stills(clip: Path, count: int, trees: dict[str, Path], out: Path) -> It
             head = max(search_frame(models, to_canvas(frames[0]), 0), key=lambda one: one.unit, default=None)
             side = min(*size, _STILL_UNITS * head.unit if head else np.inf)
             corner = np.clip((head.centre if head else size / 2) - side * np.array(_HEAD_AT), 0, size - side)
-            box = *corner, *corner + side
+            box = (0, 0, *size) if is_whole else (*corner, *corner + side)
             yield (
                 f"{title}@{number}",
                 {name: Image.fromarray(frame).crop(box) for name, frame in zip(videos, frames, strict=True)},
@@ -121,20 +133,22 @@ def _read_late_frame(video: Path) -> np.ndarray:
     return deque(read_frames(video), _BEFORE_END)[0]
 
 
-def write_sheets(heads: list[tuple[str, Panels]], versions: list[str], out: Path) -> None:
+def write_sheets(heads: list[tuple[str, Panels]], versions: list[str], out: Path, layout: Layout) -> None:
     key = {}
-    for first in range(0, len(heads), _COLUMNS * _ROWS):
-        sheet = Image.new("RGB", (3 * _COLUMNS * _PANEL_PX, _ROWS * _PANEL_PX))
-        for index, (file, panels) in enumerate(heads[first : first + _COLUMNS * _ROWS]):
+    width, height = layout.panel
+    count = layout.columns * layout.rows
+    for first in range(0, len(heads), count):
+        sheet = Image.new("RGB", (3 * layout.columns * width, layout.rows * height))
+        for index, (file, panels) in enumerate(heads[first : first + count]):
             order = random.sample(versions, len(versions))
             key[first + index] = {"order": order, "file": file}
-            row, column = divmod(index, _COLUMNS)
+            row, column = divmod(index, layout.columns)
             for place, (name, letter) in enumerate(zip(("source", *order), " AB", strict=True)):
-                panel = panels[name].resize((_PANEL_PX, _PANEL_PX), Image.Resampling.LANCZOS)
+                panel = ImageOps.pad(panels[name], layout.panel, Image.Resampling.LANCZOS)
                 ImageDraw.Draw(panel).text(
                     (4, 0), f"{first + index}{letter}", font_size=18, stroke_width=2, stroke_fill="black"
                 )
-                sheet.paste(panel, ((3 * column + place) * _PANEL_PX, row * _PANEL_PX))
+                sheet.paste(panel, ((3 * column + place) * width, row * height))
         sheet.save(out / f"blind-{first:03}.png", compress_level=1)
     (out / "key.json").write_text(json.dumps(key, indent=1))
 
@@ -147,6 +161,7 @@ def main() -> None:
     parser.add_argument("--clips", type=Path, nargs="+")
     parser.add_argument("--scene", action="store_true")
     parser.add_argument("--stills", type=int, nargs="+")
+    parser.add_argument("--whole", action="store_true")
     options = parser.parse_args()
     if options.stills and len(options.stills) != len(options.clips or ()):
         parser.error("--stills needs a number for each of --clips")
@@ -158,12 +173,12 @@ def main() -> None:
     heads: Iterator[tuple[str, Panels]]
     if options.stills:
         pairs = zip(options.clips, options.stills, strict=True)
-        heads = (one for clip, count in pairs for one in draw_stills(clip, count, trees, out))
+        heads = (one for clip, count in pairs for one in draw_stills(clip, count, trees, out, options.whole))
     elif options.clips:
         heads = draw_clips(options.clips, trees, out)
     else:
         heads = draw_held_out(options.data, trees, out)
-    write_sheets(list(heads), list(trees), out)
+    write_sheets(list(heads), list(trees), out, _WHOLE_FRAMES if options.whole else _HEADS)
 
 
 if __name__ == "__main__":
