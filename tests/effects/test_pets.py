@@ -187,6 +187,13 @@ def test_a_doubtful_third_eye_is_not_drawn():
     assert not painted(frame[150:]).any()
 
 
+def test_a_spot_that_appears_on_a_known_face_is_no_eye_however_sure_the_model_is():
+    *scenes, last = shot([Pet()] * 45)
+    rgb = cv2.ellipse(last.source.read(), (120, 25), EYE_RADII, 0, 0, 360, BLUE, cv2.FILLED)
+    frames = render([scenes[0], *(replace(one, source=canvas(rgb)) for one in scenes[1:])])
+    assert painted(left_eye(frames[-1])).any() and not painted(frames[-1][:42, 100:140]).any()
+
+
 def test_a_sleeping_pet_gets_no_eyes():
     assert not painted(render(shot([Pet(is_shut=True)] * 3))).any()
 

@@ -6,6 +6,7 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import combinations
 
 import cv2
 import numpy as np
@@ -189,9 +190,15 @@ def _has_room(new: Sighting, known: list[Sighting]) -> bool:
         return False
     eyes = [one.outline for one in known if one.kind == PET_EYE and one.outline.shares_head(new.outline)]
     if new.kind == PET_EYE:
-        return len(eyes) < 2 or new.confidence >= _THIRD_EYE
+        is_on_face = any(_is_on_face(new.outline, *pair) for pair in combinations(eyes, 2))
+        return len(eyes) < 2 or (new.confidence >= _THIRD_EYE and not is_on_face)
     noses = [one.outline for one in known if one.kind == PET_NOSE]
     return any(not any(map(eye.shares_head, noses)) for eye in eyes)
+
+
+def _is_on_face(outline: Outline, one: Outline, other: Outline) -> bool:
+    """Whether an outline lies on the face that has these two eyes, as a nostril does."""
+    return math.dist(outline.centre, (one.centre + other.centre) / 2) < math.dist(one.centre, other.centre)
 
 
 def _look_closely(
