@@ -19,7 +19,7 @@ from scenivid.cli import main
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.errors import ConfigError, OutputError
+from scenivid.errors import CheckpointError, ConfigError, OutputError
 from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.people_parser import HAIR, people_parser
 from scenivid.weights.wheel import FACES
@@ -206,3 +206,14 @@ def test_dyed_hair_in_an_image_sequence_is_another_look_of_the_same_character(ta
     cast = choices(run_jobs(find_jobs(takes, takes.parent / "out", SETTINGS, one_cast=True)))
     assert cast["a"] == cast["b"] == replace(cast["dyed"], hair=cast["a"].hair)
     assert cast["a"].hair[0] > cast["a"].hair[2] and cast["dyed"].hair[0] < cast["dyed"].hair[2]
+
+
+def test_files_that_lacked_the_face_models_are_cast_once_those_are_there(takes, monkeypatch):
+    def fail(*arguments, **options):
+        raise CheckpointError("no network")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("scenivid.weights.wheel.fetch_wheel", fail)
+        assert [(one.status, one.characters) for one in run_jobs(plan(takes))] == [("done", ())] * 3
+    cast = choices(run_jobs(plan(takes)))
+    assert cast["a"] == cast["b"] != cast["c"]
