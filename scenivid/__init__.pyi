@@ -16,6 +16,8 @@ from .engine import Report as Report
 from .engine import StylizeSettings as StylizeSettings
 from .engine import stylize as stylize
 from .engine.prestylized.deflicker import deflicker_video as deflicker_video
+from .engine.shots.detection import Shot as Shot
+from .engine.shots.detection import list_shots as list_shots
 from .engine.stream import FrameStylizer as FrameStylizer
 from .engine.stream import StyledFrame as StyledFrame
 from .engine.stream import frames as frames

@@ -6,7 +6,7 @@ web UI's sliders all derive from it. `engine.settings` validates the values and 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from enum import Flag, auto
 from fractions import Fraction
@@ -290,6 +290,10 @@ class SettingsFields:
         help="keep shows burnt-in captions and logos as they were filmed. [default: from the style]")
     end: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
         help="Stop before this time, in place of --duration.")
+    shots: Path | str | Sequence[Any] | None = None
+    """Settings for single shots: a TOML file, or its entries as mappings. They become `ShotEntry` objects."""
+    update: bool = False
+    """Replace an output that scenivid has written, and copy those of its shots that are unchanged."""
 # fmt: on
 
 
@@ -302,3 +306,14 @@ OPTIONS: Mapping[str, Option] = {
 def options_used_in(use: Use) -> tuple[str, ...]:
     """The field names of the options that have all of these uses."""
     return tuple(name for name, declared in OPTIONS.items() if use in declared.used_in)
+
+
+LOOK_OPTIONS = (
+    "style",
+    *(name for name in options_used_in(STYLE_FILES) if name != "face_recognition"),  # it spans all shots
+    "style_predictor",
+    "mask",
+    "keep_face",
+    "character",
+)
+"""The settings that affect only the look, which an entry of `--shots` can change."""

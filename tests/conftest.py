@@ -32,6 +32,7 @@ from scenivid.machine.lazy import torch
 
 pytest_plugins = ["tiers", "skips", "workers"]
 os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
+os.environ["XDG_STATE_HOME"] = str(KERNELS.parent / "state")  # every run leaves a record there
 
 # Ignored in the background and under nohup, but tested all the same.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:

@@ -20,6 +20,8 @@ LENGTHS = (9, 5, 13, 3, 8, 10)
 """Frames of each shot."""
 CUTS = (0, 9, 14, 27, 30, 38)
 """Frame with which each begins."""
+DETECTED = ((0, 8), (9, 26), (27, 29), (30, 37), (38, 47))
+"""The first and last frame of the shots that a run finds. It misses the cut at 14."""
 
 
 def make_video(

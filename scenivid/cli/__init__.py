@@ -24,6 +24,7 @@ from scenivid.machine.signals import INTERRUPTED, cancellable
 COMMANDS = {
     "demo": "Write a short sample clip for trying the examples.",
     "stylize": "Stylize a video, an image or an image sequence.",
+    "shots": "List the shots of a video, to give them their own options.",
     "deflicker": "Deflicker a video that was stylized by another program.",
     "batch": "Stylize all videos and images in a folder.",
     "frame": "Export frames to paint over as keyframes.",

@@ -153,6 +153,7 @@ FILE_RULES: Rules = {
     "start": _is_moving,
     "decoder": lambda arguments: str(arguments["source"]) != "-",
     "resume": _has_no_pipe,
+    "update": _has_no_pipe,
     "workers": _has_no_pipe,
     "ray": _has_no_pipe,
     "as_json": lambda arguments: str(arguments["output"]) != "-",

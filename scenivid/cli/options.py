@@ -30,11 +30,11 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 _EXTRA_OPTIONS = {
-    "Style": "character keep-face painted propagation",
+    "Style": "character keep-face shots painted propagation",
     "Deflickering": "",
     "Time and size": "rate loop size",
     "Input": "as",
-    "Output": "",
+    "Output": "update",
     "Performance": "",
     "Long videos and clusters": "workers ray shard",
     "Damaged files": "",

@@ -105,8 +105,9 @@ def render_video(
     is_reduced = size and settings.size is None and settings.quality == "draft"
     draft = "; a draft is at most 540p unless you pass --size" if is_reduced else ""
     tracking = f", including {report.keyframe_seconds:.1f} s for the keyframes" if prepare else ""
+    copied = f", of which {report.frames_copied} were copied," if report.frames_copied else ""
     hints = tracking + draft + _keyframe_hint(report)
-    terminal.say(f"{destination}: {frames}{size} in {report.seconds:.1f} s{rate}{hints}", "done")
+    terminal.say(f"{destination}: {frames}{size}{copied} in {report.seconds:.1f} s{rate}{hints}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
 

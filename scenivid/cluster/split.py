@@ -29,6 +29,7 @@ from scenivid.engine.run import Report, fingerprint_of, make_report
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, resolve_times
+from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
 from scenivid.errors import RESTART_ADVICE, OutputError
 from scenivid.machine import atomic
 from scenivid.stages.colour_memory.flash_note import merge_notes
@@ -49,6 +50,7 @@ class SplitJob:
     settings: StylizeSettings
     work_folder: Path
     fingerprint: Fingerprint
+    earlier: EarlierOutput | None = None
 
     def read_part(self, first: int) -> Journal | None:
         """Read the saved progress of the part of the video that begins at frame `first`; None if none."""
@@ -58,7 +60,7 @@ class SplitJob:
         """Open a run that continues the progress in `journal`; with `finalize`, it completes the output."""
         journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
         journal.job_folder = self.work_folder
-        return Session(self.source, self.output, self.settings, journal, cache=context.cache)
+        return Session(self.source, self.output, self.settings, journal, None, context.cache, self.earlier)
 
 
 @dataclass(frozen=True)
@@ -100,17 +102,20 @@ def stylize_in_parts(
 ) -> Report:
     """Stylize one video on a pool's workers, split at scene cuts. It raises the errors of `stylize`."""
     started = time.perf_counter()
-    target = check_output(output, source, settings.overwrite)
+    target = check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings))
     fingerprint = fingerprint_of(source, settings)
     with open_journal(target, fingerprint, settings.resume, settings.overwrite) as journal:
-        job = SplitJob(source.absolute(), output.absolute(), settings, journal.folder.absolute(), fingerprint)
+        earlier = find_earlier(source, output, target.absolute(), settings, fingerprint)
+        folder = journal.folder.absolute()
+        job = SplitJob(source.absolute(), output.absolute(), settings, folder, fingerprint, earlier)
         coordinator = _Coordinator(job, journal, pool, progress)
         try:
             plan = coordinator.run()
         except BaseException:
             pool.cancel(coordinator.futures)
             raise
+        keep_record(folder, source, output, target, fingerprint)
     reports = [result for future in coordinator.futures if isinstance(result := future.result(), Report)]
     last, seconds = reports[-1], time.perf_counter() - started  # the last task has completed the output
     lost = plan.lost if plan else last.frames_lost
@@ -126,6 +131,7 @@ def stylize_in_parts(
         frames_lost=lost,
         effects=last.effects,
         characters=last.characters,
+        frames_copied=sum(report.frames_copied for report in reports),
     )
 
 
@@ -259,6 +265,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
 
     try:
         with job.open_session(journal, context, finalize=False) as session:
+            session.check_entries()
             context.send(_ScanStarted(journal.resolved, session.writer.restartable, session.expected))
             if not session.writer.restartable:
                 raise _NotSplittable
@@ -298,6 +305,7 @@ def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report
         assert part is not None, "every part is finished"
         journal.segments += [replace(segment, place=_part_folder(first)) for segment in part.segments]
         journal.resolved = part.resolved
+        journal.shots = None if journal.shots is None or part.shots is None else journal.shots + part.shots
         outcomes.merge(part.boundary.outcomes if part.boundary else None)
         notes += tuple(part.boundary.notes) if part.boundary else ()  # an earlier run may have finished it
     with atomic.output_errors(job.work_folder):

@@ -97,7 +97,7 @@ def build(request: Request) -> Chain:
     if may_ignore_cuts and lengths is not None:  # a model from elsewhere may keep its state across them
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
-    shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions)
+    shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions, request.known_cuts)
     resolved = {
         "device": device.name,
         "flow": "none",

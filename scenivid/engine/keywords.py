@@ -21,7 +21,9 @@ _OTHER_KEYWORDS = {
     "onnx_tensorrt": "onnx.tensorrt",
     "painted_fps": "painted_fps",
     "quick": "quick=True",
+    "shots": "shots",
     "unchecked": "unchecked=True",
+    "update": "update=True",
 }
 """The flags that errors mention besides `OPTIONS`, and their spelling in Python."""
 _FLAG = re.compile(

@@ -15,7 +15,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
-from scenivid.stages.shots import SegmentLengths
+from scenivid.stages.shots import KnownCuts, SegmentLengths
 from scenivid.styles.interface import Stylizer
 
 if TYPE_CHECKING:
@@ -46,6 +46,8 @@ class Request:
     """Forces the tensor backend or the plane backend; None leaves the choice to the plan."""
     segment_lengths: SegmentLengths | None = None
     """None makes the whole run one segment."""
+    known_cuts: KnownCuts | None = None
+    """They replace the detection, so that all looks of a run agree on its shots."""
     model_cache: ModelCache = field(default_factory=default_cache)
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""

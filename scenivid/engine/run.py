@@ -23,6 +23,8 @@ from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, resolve_times
+from scenivid.engine.shots.entries import ShotEntry
+from scenivid.engine.shots.record import find_earlier, keep_record
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
@@ -59,6 +61,8 @@ class Report:
     """The effects that found something to draw, such as "faces" and "sky"."""
     characters: tuple[str, ...] = ()
     """The people whom the survey of the whole source has found, each as a value of `--character`."""
+    frames_copied: int = 0
+    """Number of frames that `update` has taken from the earlier output."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "notes", tuple(put_location_first(self.notes)))
@@ -121,9 +125,10 @@ def stylize_cached(
     """Run `stylize` with a model cache that several runs share."""
     started = time.perf_counter()
     piped = is_standard_output(output)
-    if settings.resume and (piped or str(source) == "-"):
-        raise ConfigError("--resume needs files: a pipe can't be read or written again")
-    target = output if piped else check_output(output, source, settings.overwrite)
+    if (settings.resume or settings.update) and (piped or str(source) == "-"):
+        flag = "--resume" if settings.resume else "--update"
+        raise ConfigError(f"{flag} needs files: a pipe can't be read or written again")
+    target = output if piped else check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer)
     if piped:  # the standard output has no work folder
@@ -131,14 +136,18 @@ def stylize_cached(
     else:
         opened = open_journal(target, fingerprint, settings.resume, settings.overwrite, stylizer)
     with opened as journal:
+        earlier = find_earlier(source, output, target, settings, fingerprint)
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if restarts := journal.boundary is not None and not journal.load_states():
-            journal.segments, journal.boundary = [], None
-        with Session(source, output, settings, journal, stylizer, cache) as session:
+            journal.segments, journal.boundary, journal.shots = [], None, []
+        with Session(source, output, settings, journal, stylizer, cache, earlier) as session:
             if restarts:
                 journal.write()
             setup_observer.get()(RunSetup.of(settings, session.resolved))
+            session.check_entries()
             frames = session.stylize(progress=progress)
+        if not piped:
+            keep_record(journal.folder, source, output, target, fingerprint)
     report = make_report(session, frames, output, time.perf_counter() - started)
     return add_keyframe_time(report, settings)
 
@@ -171,6 +180,7 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
         frames_lost=session.frames_lost,
         effects=session.applied_effects,
         characters=session.characters,
+        frames_copied=session.frames_copied,
     )
 
 
@@ -195,4 +205,6 @@ def _json_value(value: object) -> Any:
         return float(value)
     if isinstance(value, Path):
         return str(value)
+    if isinstance(value, tuple) and value and isinstance(value[0], ShotEntry):
+        return [entry.as_json() for entry in value]
     return vars(value) if isinstance(value, OnnxOptions) else value

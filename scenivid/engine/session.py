@@ -6,14 +6,17 @@ The segments are the same whether a video takes one pass or several, and one pro
 from __future__ import annotations
 
 import logging
+import sys
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from itertools import count
 from math import ceil
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from scenivid.effects.outcomes import Outcomes
@@ -26,10 +29,15 @@ from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
 from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.resume.journal import Boundary, Journal, segment_lengths
+from scenivid.engine.resume.fingerprint import digest_look
+from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment_lengths
 from scenivid.engine.schedule import needs_planes
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.shots.entries import ShotEntry, errors_at
+from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.engine.shots.plan import PlannedShot, ShotPlan, ShotPlanner
+from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved
 from scenivid.engine.still import still_settings
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.keyframe_rendering.coverage import read_keyframes
@@ -39,13 +47,14 @@ from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
-from scenivid.stages.shots import States, frame_checksum
+from scenivid.stages.shots import TRACKER_NAME, Cut, States, frame_checksum
 from scenivid.stages.stylize.fetch import Fetch
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.pairing import frame_times
+from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standard_output, open_writer
@@ -53,6 +62,10 @@ from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standa
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
+_STATES_AT_KNOWN_CUT: States = ((TRACKER_NAME, {}),)
+"""A chain needs no state there, but a run resumes only from a boundary that has states."""
+_PARTS_PER_SEGMENT = 4
+"""A worker's part has at least this fraction of a segment's length, so that it repays opening the files."""
 _log = logging.getLogger(__name__)
 
 
@@ -70,29 +83,34 @@ class Session:
         journal: Journal,
         stylizer: Stylizer | None = None,
         cache: ModelCache | None = None,
+        earlier: EarlierOutput | None = None,
     ) -> None:
         """Open the source, the output and the model, ready to continue at the journal's boundary.
 
-        `run.stylize` describes the arguments and the errors.
+        `run.stylize` describes the arguments and the errors. `earlier` is for `--update`.
         """
         self.reported_settings = journal.pin(requested)
         self._settings = settings = journal.keep_order(self.reported_settings)
-        self._journal, self._source = journal, source
+        self._requested = journal.keep_order(requested)
+        """The basis of the entries' settings, for which 'auto' may mean something else."""
+        self._journal, self._source, self._earlier = journal, source, earlier
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
         self._earlier_notes: tuple[str, ...] = ()
+        self._done, self.frames_copied = journal.frames, 0
+        self._last_pts, self._last_checksum = Fraction(0), 0
         if (boundary := journal.boundary) is not None:
             self._outcomes.merge(boundary.outcomes)
             self._earlier_notes = boundary.notes
-        self._last_pts, self._last_checksum = Fraction(0), 0
+            self._last_pts, self._last_checksum = Fraction(boundary.last), boundary.mark
         self._device = _choose_device(settings.device, settings.agreed)
         # A run that began with an engine reads its source as two videos.
         self._own_flicker = has_own_flicker(settings, source) and "engine" not in journal.resolved
         self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
         with frame_memory(), ExitStack() as stack:
             self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
-            stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader
-            stylizes = stylizer is not None or settings.changes_image
+            stack.callback(lambda: self._reader.close())  # it may be replaced
+            stylizes = stylizer is not None or _changes_any_shot(settings)
             self._colour = ColourConversion(self._reader.info, settings.hdr, settings.lut, stylizes)
             layer_alone, self._notes = _keyframe_alpha(settings, output)
             opening = open_prestylized(settings, self._reader, output, self._notes)
@@ -102,10 +120,22 @@ class Session:
             self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
             self._reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
-            self._chain = build(self._make_request(output, stylizer, prestylized, cache or ModelCache()))
+            self._request = self._make_request(output, stylizer, prestylized, cache or ModelCache())
+            if settings.shots and is_standard_output(output):  # the chains share one survey
+                job_folder = Path(stack.enter_context(TemporaryDirectory()))
+                self._request = replace(self._request, job_folder=job_folder)
+            self._chain = build(self._request)
             self.resolved = self._list_resolved()
             self.expected = _count_frames(self._reader, settings)
             self._resume(output)
+            planner = ShotPlanner(source, self._requested, journal, self._reader, self._chain, self._request)
+            self._plan = planner.plan(earlier)
+            if self._plan is None:
+                self._chain.restore(journal.load_states())
+            self._clips = self._remaining_clips()
+            stack.callback(lambda: self._clips.close())
+            self._unused: AnyClip | None = None
+            """What the last chain has left of a clip."""
             self._resources = stack.pop_all()
 
     @property
@@ -129,60 +159,177 @@ class Session:
     def frames_lost(self) -> int:
         return self._reader.frames_lost
 
+    def check_entries(self) -> None:
+        """Load what the entries of `--shots` need, so that their errors precede the first frame."""
+        spans = () if self._plan is None else self._plan.spans(self._position, None)
+        for span in {span.look: span for span in spans if span.entry and not span.end}.values():
+            self._build_for(span.entry)
+
     def stylize(self, max_frames: int | None = None, progress: Progress | None = None) -> int:
         """Stylize up to `max_frames` more frames, and return the number of frames finished by all passes."""
-        done = self._journal.frames
-        with self._run_chain(self._chain, max_frames) as batches:
-            for batch in batches:
-                with self.watch.stage("encode"):
-                    if batch.segment.begins:
-                        self._end_segment(done, batch.segment.before)
-                    self.writer.write(result := self._colour.after(batch.result))
-                    if observe := frame_observer.get():
-                        observe(result.part(0, 1), self._format.info)
-                    done += len(batch.result)
-                    self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
-                    if batch.segment.ends:
-                        self._end_segment(done, batch.segment.after)
-                if progress is not None:
-                    progress(done, self.expected and max(self.expected, done))
+        stop = None if max_frames is None else self._done + max_frames
+        if self._plan is None:
+            self._render(self._chain, None, stop, progress)
+        else:
+            self._follow_plan(self._plan, stop, progress)
         if not self._journal.finalize:
-            self._end_segment(done, ())
+            self._end_segment(())
+        elif self._earlier is not None:
+            self._earlier.check_unchanged()
         _log.debug("effects applied: %s", ", ".join(self._outcomes.applied) or "none")
-        return done
+        return self._done
 
     def scan(self, on_split: Callable[[Boundary, States], None]) -> Boundary:
         """Read the rest of the video without stylizing it, and return the boundary at its end.
 
         Args:
-            on_split: called for each segment that doesn't depend on earlier frames, with the boundary before
-                it and the stage states from which a worker can start there.
+            on_split: called for segments that don't depend on earlier frames, with the boundary before
+                each and the stage states from which a worker can start there.
         """
-        done = self._journal.frames
-        with self._run_chain(self._chain.boundary_scan, None) as batches:
+        chain = self._chain if self._plan is None else self._build_for(None)
+        copied_after = () if self._plan is None else self._plan.copied_after
+        shortest, split = segment_lengths(self._format.info.rate_hz).max_frames // _PARTS_PER_SEGMENT, 0
+        with self._run_chain(chain.boundary_scan, None, None) as batches:
             for batch in batches:
-                if batch.segment.begins and batch.segment.before:
-                    on_split(self._boundary(done), batch.segment.before)
+                is_free = batch.segment.begins and batch.segment.before
+                if is_free and self._done - split >= shortest and self._position not in copied_after:
+                    on_split(self._boundary(), batch.segment.before)
+                    split = self._done
                 self._colour.forget(batch.result)
                 self.writer.skip(batch.result)
-                done += len(batch.result)
-                self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
-        return self._boundary(done)
+                self._advance(batch)
+        return self._boundary()
 
     def __enter__(self) -> Session:
         return self
 
-    def __exit__(self, *exc_info: Any) -> None:
-        self._resources.__exit__(*exc_info)
+    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
+        self._resources.__exit__(kind, *details)
+        if kind is None and self._journal.finalize and self._request.work_folder:
+            self._make_record().leave_in(self._journal.job_folder or self._journal.folder)
 
-    def _boundary(self, done: int) -> Boundary:
-        last, seeks, ticks = str(self._last_pts), self._reader.seeks, self.writer.ticks
+    @property
+    def _position(self) -> int:
+        """The index in the source of the last finished frame; -1 if there is none, or for a pipe."""
+        is_known = self._done and self._reader.seconds is not None
+        return frame_index_at(self._reader, self._last_pts) if is_known else -1
+
+    def _follow_plan(self, plan: ShotPlan, stop: int | None, progress: Progress | None) -> None:
+        must_seek = False
+        for span in plan.spans(self._position, stop):
+            if self._done == stop:
+                return
+            if span.end is not None:
+                self._copy(span, span.end)
+                self._report(progress)
+                must_seek = span.end.seeks
+                continue
+            if must_seek:
+                self._clips.close()
+                self._reopen_reader(self._last_pts)
+                self._clips, self._unused, must_seek = self._remaining_clips(), None, False
+            chain = self._build_for(span.entry)
+            if self._position > span.cut.previous:
+                chain.restore(self._journal.load_states())
+            self._render(chain, span.last, stop, progress)
+            if self._position == span.last:
+                self._end_segment(_STATES_AT_KNOWN_CUT)
+
+    def _render(self, chain: Chain, last: int | None, stop: int | None, progress: Progress | None) -> None:
+        """Stylize up to the source's frame `last`, but only until the output has `stop` frames."""
+        if (
+            not (chain.backend.shots.splits_at_cuts and self.writer.restartable)
+            or self._reader.seconds is None
+        ):
+            self._journal.shots = None
+        with self._run_chain(chain, last, stop) as batches:
+            for batch in batches:
+                with self.watch.stage("encode"):
+                    if batch.segment.lead_in and self._journal.shots is not None:
+                        frame = frame_index_at(self._reader, batch.result.pts[0])
+                        cut = Cut(frame, self._position, batch.segment.lead_in)
+                        self._journal.add_shot(ShotStart(cut, self._place() if self._done else None))
+                    if batch.segment.begins:
+                        self._end_segment(batch.segment.before)
+                    self.writer.write(result := self._colour.after(batch.result))
+                    if observe := frame_observer.get():
+                        observe(result.part(0, 1), self._format.info)
+                    self._advance(batch)
+                    if batch.segment.ends:
+                        self._end_segment(batch.segment.after)
+                self._report(progress)
+
+    def _copy(self, span: PlannedShot, end: Boundary) -> None:
+        """Take shots from the earlier output."""
+        assert self._earlier and self._earlier.record and self._reader.seconds is not None
+        info, count = self._reader.info, end.frames - self._done
+        seconds = self._reader.seconds[span.cut.frame :][:count]
+        times = [info.start + round(time / info.time_base) * info.time_base for time in seconds.tolist()]
+        with self.watch.stage("encode"):
+            segment = self.writer.copy(self._earlier.path, times, end.ticks)
+        self.frames_copied += count
+        self._done, self._last_pts, self._last_checksum = end.frames, Fraction(end.last), end.mark
+        self._outcomes.merge(None)  # so no note says that an effect did nothing
+        self._outcomes.merge(dict.fromkeys(self._earlier.record.effects))
+        for start in span.earlier:
+            self._journal.add_shot(start)
+        self._journal.add(segment, replace(self._boundary(), seeks=end.seeks), _STATES_AT_KNOWN_CUT)
+
+    def _build_for(self, entry: ShotEntry | None) -> Chain:
+        """Build the chain for an entry or for the run's own settings, with the cuts of the plan."""
+        assert self._plan is not None
+        lead_ins, reader = self._plan.lead_ins, self._reader
+        request = replace(
+            self._request, reader=reader, known_cuts=lambda pts: lead_ins.get(frame_index_at(reader, pts))
+        )
+        if entry is None:
+            return build(request)
+        settings = settings_for_entry(self._requested, entry)
+        is_stored = self._chain.stored  # all chains take their frames from one reader
+        with errors_at(entry.place):
+            settings = resolve_times(self._source, settings)
+            request = replace(
+                request,
+                settings=still_settings(settings) if request.still else settings,
+                stylizer=None if "style" in entry.options else request.stylizer,
+                stored=request.stored if is_stored else None,
+                tensors=False if is_stored else None,
+                first_models=None,
+                colour_memory=True,
+            )
+            return build(request)
+
+    def _make_record(self) -> Record:
+        shots = self._journal.shots or []
+        if shots and self._position - shots[0].cut.frame + 1 != self._done:  # frames were lost
+            shots = []
+        look = digest_look(self._journal.fingerprint.settings)
+        plan = self._plan or ShotPlan((), ())
+        planned = {shot.cut.frame: shot.look for shot in plan.shots}
+        looks = [planned.get(start.cut.frame, look) for start in shots]
+        resolved, effects = digest_resolved(self.resolved), self._outcomes.applied
+        return Record(look, resolved, plan.forced, shots, looks, self._place(), effects, self.writer.names)
+
+    def _advance(self, batch: FinishedFrames) -> None:
+        self._done += len(batch.result)
+        self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
+
+    def _report(self, progress: Progress | None) -> None:
+        if progress is not None:
+            progress(self._done, self.expected and max(self.expected, self._done))
+
+    def _place(self) -> Boundary:
+        """The boundary after the finished frames, without the notes, which may name files."""
+        last, seeks = str(self._last_pts), self._reader.seeks
+        return Boundary(self._done, last, self._last_checksum, seeks, self.writer.ticks)
+
+    def _boundary(self) -> Boundary:
         notes = tuple(merge_notes([*self._earlier_notes, *self._reader.notes, *self._notes]))
-        return Boundary(done, last, self._last_checksum, seeks, ticks, notes, self._outcomes.stored())
+        return replace(self._place(), notes=notes, outcomes=self._outcomes.stored())
 
-    def _end_segment(self, done: int, states: States) -> None:
+    def _end_segment(self, states: States) -> None:
         if (segment := self.writer.end_piece()) is not None:
-            self._journal.add(segment, self._boundary(done), states)
+            self._journal.add(segment, self._boundary(), states)
             release_memory()
 
     def _open_reader(self, seek_to: Fraction | None) -> VideoReader:
@@ -197,12 +344,18 @@ class Session:
             batches=str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate),
         )
 
+    def _reopen_reader(self, seek_to: Fraction | None) -> None:
+        self._notes += self._reader.notes
+        self._reader.close()
+        self._reader = self._open_reader(seek_to)
+        self._reader.size = self._format.resized
+
     def _open_writer(self, output: Path) -> VideoWriter:
         settings = self._settings
         options = WriterSettings(
             settings.codec,
             settings.crf,
-            settings.overwrite,
+            settings.overwrite or (self._earlier is not None and self._earlier.state is not None),
             str(self._device),
             preset=settings.preset,
             pixel_format=settings.pixel_format,
@@ -224,6 +377,7 @@ class Session:
     ) -> Request:
         format = self._format
         needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
+        has_passes = self._settings.resume or self._settings.update or self._settings.shots
         return Request(
             still_settings(self._settings) if format.is_still else self._settings,
             (format.info.height, format.info.width),
@@ -245,7 +399,7 @@ class Session:
             colour_memory=self._journal.allows(COLOUR_MEMORY),
             own_flicker=self._own_flicker,
             work_folder=None if is_standard_output(output) else self._journal.folder,
-            job_folder=self._journal.job_folder or (self._journal.folder if self._settings.resume else None),
+            job_folder=self._journal.job_folder or (self._journal.folder if has_passes else None),
         )
 
     def _list_resolved(self) -> dict[str, Any]:
@@ -263,24 +417,41 @@ class Session:
 
     def _resume(self, output: Path) -> None:
         self._journal.record_resolved(self.resolved)
-        self._chain.restore(self._journal.load_states())
         if self._settings.resume and not self.writer.restartable:
             kind = f"{output.suffix} ({self.writer.encoder})"
             self._notes.append(f"{kind} {Note.NOT_RESUMABLE}: an interrupted run starts from the beginning")
 
     @contextmanager
-    def _run_chain(self, chain: Chain, max_frames: int | None) -> Iterator[Iterator[FinishedFrames]]:
-        clips = self._remaining_clips()
-        clips = clips if max_frames is None else _take_frames(clips, max_frames)
+    def _run_chain(
+        self, chain: Chain, last: int | None, stop: int | None
+    ) -> Iterator[Iterator[FinishedFrames]]:
+        clips = self._take_clips(chain.batch, last, sys.maxsize if stop is None else stop - self._done)
         with (
-            closing(chain.parts(clips, self._journal.frames)) as inputs,
+            closing(chain.parts(clips, self._done)) as inputs,
             use_threads(chain.threads),
             chain.running(inputs, self.watch) as results,
         ):
             yield results
 
+    def _take_clips(self, batch: int, last: int | None, frames: int) -> Generator[AnyClip, None, None]:
+        """Yield at most this many of the unfinished frames, up to the source's frame `last`."""
+        finished = self._last_pts if self._done else None
+        while frames > 0 and (clip := self._unused or next(self._clips, None)):
+            skipped = 0 if finished is None else bisect_right(clip.pts, finished)
+            count = skipped or min(len(clip), batch, frames)
+            if last is not None and not skipped:
+                count = bisect_right(clip.pts, last, hi=count, key=partial(frame_index_at, self._reader))
+            self._unused = clip.part(count, len(clip)) if count < len(clip) else None
+            if skipped:
+                self._colour.forget(clip.part(0, count))
+            elif not count:
+                return
+            else:
+                yield clip.part(0, count)
+                frames -= count
+
     def _remaining_clips(self) -> Generator[AnyClip, None, None]:
-        """Yield the frames after the journal's boundary."""
+        """Yield the frames from the journal's boundary on, or from an earlier point."""
         clips = self._decode()
         if (boundary := self._journal.boundary) is None:
             yield from clips
@@ -291,16 +462,13 @@ class Session:
             clip is None or clip.pts[0] != last or frame_checksum(clip.part(0, 1)) != boundary.mark
         ):
             clips.close()  # seeking gave a different frame, so decode from the beginning instead
-            self._reader.close()
-            self._reader = self._open_reader(None)
-            self._reader.size = self._format.resized
+            self._reopen_reader(None)
             clips = self._decode()
             clip = next(clips, None)
         with closing(clips):
-            while clip is not None:
-                if (finished := bisect_right(clip.pts, last)) < len(clip):
-                    yield clip.part(finished, len(clip))
-                clip = next(clips, None)
+            if clip is not None:
+                yield clip
+                yield from clips
 
     def _decode(self) -> Generator[AnyClip, None, None]:
         """Yield the reader's clips after tone mapping or a LUT, timing the wait as the stage "decode"."""
@@ -338,6 +506,11 @@ def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction 
     return max(0, stop - first)
 
 
+def _changes_any_shot(settings: StylizeSettings) -> bool:
+    entries = (entry for entry in shot_entries(settings) if entry.options)
+    return settings.changes_image or any(settings_for_entry(settings, one).changes_image for one in entries)
+
+
 def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
     """Resolve `--device`; with 'auto', all jobs of a batch use the same one. 'cpu' doesn't import torch."""
     device = select_device(name)
@@ -371,10 +544,3 @@ def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list
     if has_alpha:
         return True, [f"{note} written with alpha; --style none composites it over the video"]
     return False, [f"{note} composited over the video; --codec prores or PNG frames keep the alpha"]
-
-
-def _take_frames(clips: Generator[AnyClip, None, None], frames: int) -> Generator[AnyClip, None, None]:
-    with closing(clips):
-        while frames > 0 and (clip := next(clips, None)) is not None:
-            yield clip.part(0, min(len(clip), frames))
-            frames -= len(clip)

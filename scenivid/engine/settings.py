@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, fields, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, cast
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.people.face_point import check_characters, check_face_points, resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
+from scenivid.engine.shots.entries import ShotEntry, read_entries
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
@@ -55,6 +56,7 @@ class StylizeSettings(SettingsFields):
         check_options(self)
         object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
         object.__setattr__(self, "character", check_characters(self.character))
+        object.__setattr__(self, "shots", read_entries(self.shots))
         check_flag_fields(self, SettingsFields)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
@@ -202,6 +204,11 @@ def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
 def with_keyframes(settings: StylizeSettings, cache: Path, background: str | None = None) -> StylizeSettings:
     """Return settings that render painted keyframes. Without a background, their style is `cache`."""
     return replace(settings, style=str(cache) if background is None else background, carried=cache)
+
+
+def shot_entries(settings: StylizeSettings) -> tuple[ShotEntry, ...]:
+    """The field `shots`, with the type that it has after validation."""
+    return cast("tuple[ShotEntry, ...]", settings.shots or ())
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:

@@ -79,6 +79,7 @@ def frames(
     """
     with keywords_in_errors():
         settings = resolve_default(merge_settings(settings, options), stylizer)
+        _refuse_shots(settings)
         if not isinstance(source, Path | str):
             clips = _arrays_to_clips(source, settings.reading.rate_hz or RATE_HZ)
             yield from stylize_clips(clips, settings, stylizer=stylizer)
@@ -171,6 +172,7 @@ class FrameStylizer:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         shape = FrameShape(width, height)
         settings = resolve_default(settings, stylizer)
+        _refuse_shots(settings)
         if settings.size is not None and output_shape(settings, shape)[:2] != shape[:2]:
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)
@@ -245,6 +247,11 @@ class FrameStylizer:
         while self._next is not None:
             clip, self._next = self._next, None
             yield clip
+
+
+def _refuse_shots(settings: StylizeSettings) -> None:
+    if settings.shots:
+        raise ConfigError("shots applies only to whole videos: use scenivid.stylize")
 
 
 def _as_generator(clips: Iterator[Clip]) -> Generator[Clip, None, None]:

@@ -55,7 +55,7 @@ def misnamed_config(path: Path) -> str | None:
 
 
 def state_dir() -> Path:
-    """The folder for the web UI's persistent state: `$SCENIVID_HOME`, or `~/.local/state/scenivid` (XDG)."""
+    """The folder for jobs and records of outputs: `$SCENIVID_HOME`, or `~/.local/state/scenivid` (XDG)."""
     return _scenivid_home() or platformdirs.user_state_path(_NAME, appauthor=False)
 
 

@@ -162,7 +162,7 @@ class _BatchBuilder:
 
     def add(self, clip: Clip, index: int, status: ShotStatus) -> None:
         opening = self._edges if self.cuts else status.segment
-        self._edges = replace(status.segment, begins=opening.begins, before=opening.before)
+        self._edges = replace(opening, ends=status.segment.ends, after=status.segment.after)
         self.cuts.append(status.cut)
         self._handovers.append(status.handover)
         frame = clip.part(index, index + 1)

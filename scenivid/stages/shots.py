@@ -1,7 +1,7 @@
 """Tracks the shots and segments of a run frame by frame, the same way however it is split among workers.
 
-The output is encoded in segments. A segment ends after a maximum number of frames or, once it is long enough,
-at a scene cut. No stage keeps state across a cut, and an encoder starts a new group of pictures there anyway.
+The output is encoded in segments. A segment ends after a maximum number of frames or at a scene cut.
+No stage keeps state across a cut, and an encoder starts a new group of pictures there anyway.
 What follows such a cut therefore depends on nothing before it except the tracker's few thumbnails.
 A gradual transition ends no segment, since the stages hand their state over during it.
 """
@@ -9,10 +9,12 @@ A gradual transition ends no segment, since the stages hand their state over dur
 from __future__ import annotations
 
 import zlib
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import Any
+
+import numpy as np
 
 from scenivid.imaging.letterbox import BarDetector, Bars, LumaSampler
 from scenivid.motion.handover import Handover
@@ -38,6 +40,37 @@ class SegmentLengths:
     """Length from which a segment ends at the next cut; 0 never ends one early."""
 
 
+@dataclass(frozen=True)
+class LeadIn:
+    """All that a shot takes from the frames before its cut. With it, the shot can be rendered alone."""
+
+    bars: tuple[int, ...]
+    """`BarDetector.as_array`."""
+    transition: tuple[int, ...]
+    """`TransitionDetector.progress`."""
+
+
+@dataclass(frozen=True)
+class Cut:
+    """The beginning of a shot."""
+
+    frame: int
+    """Index of its first frame in the source."""
+    previous: int
+    """That of the frame before it, which is further back if frames were lost; -1 at the start of a run."""
+    lead_in: LeadIn
+
+    @classmethod
+    def from_json(cls, values: Mapping[str, Any]) -> Cut:
+        """The inverse of `dataclasses.asdict`."""
+        lead_in = LeadIn(**{name: tuple(numbers) for name, numbers in values["lead_in"].items()})
+        return cls(values["frame"], values["previous"], lead_in)
+
+
+KnownCuts = Callable[[Fraction], LeadIn | None]
+"""Maps the timestamp of a frame to its lead-in, or to None if it begins no shot."""
+
+
 @dataclass(frozen=True, eq=False)
 class SegmentEdges:
     """Whether a segment begins or ends with a frame or batch, and the states to save there."""
@@ -51,6 +84,8 @@ class SegmentEdges:
     ends: bool = False
     """A segment of the maximum length ends with the last frame, so each stage adds its state to `after`."""
     after: States = ()
+    lead_in: LeadIn | None = None
+    """Set if the first frame begins a shot."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -72,16 +107,24 @@ class ShotTracker:
         lengths: SegmentLengths | None = None,
         transitions: bool = False,
         first: TransitionDetector | None = None,
+        known: KnownCuts | None = None,
+        forced: Callable[[Fraction], bool] = lambda pts: False,
     ) -> None:
         """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover.
 
         In a preview, `first` is the state of the detection that a whole run has after the first frame.
+        Cuts that are `known` replace the detected ones, and those that are `forced` are added to them.
         """
-        self._first = first
+        self._first, self._known, self._forced = first, known, forced
         self._lengths, self._count = lengths, 0
         self._cuts = CutDetector()
         self._bars: BarDetector | None = BarDetector()
         self._transitions = TransitionDetector() if transitions else None
+
+    @property
+    def splits_at_cuts(self) -> bool:
+        """Whether each cut begins a segment."""
+        return self._lengths is not None and self._lengths.min_frames == 1
 
     @property
     def transitions(self) -> TransitionDetector | None:
@@ -95,21 +138,31 @@ class ShotTracker:
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
         before = self.state() if may_end else None
-        cut = self._cuts.is_cut(thumbnail)
+        lead_in = self._find_cut(thumbnail, time_s)
+        cut = lead_in is not None
+        if lead_in and self._bars is not None:
+            self._bars = BarDetector.of_array(np.array(lead_in.bars))
         if self._bars is not None:
             self._bars = self._bars.after(luma, cut)
         bars = Bars() if self._bars is None else self._bars.bars
         handover = Handover()
         if self._transitions is not None:
             content = thumbnail[bars.content(luma.size, thumbnail.shape[:2])]
-            self._transitions = self._first or self._transitions.after(content, float(time_s), cut)
-            self._first = None
+            if self._first:
+                self._transitions, self._first = self._first, None
+            elif lead_in:
+                self._transitions = TransitionDetector.begin_shot(content, float(time_s), lead_in.transition)
+            else:
+                self._transitions = self._transitions.after(content, float(time_s), cut=False)
             handover = self._transitions.handover
-        return ShotStatus(cut, bars, self._advance(checksum, cut, before), handover)
+        return ShotStatus(cut, bars, replace(self._advance(checksum, cut, before), lead_in=lead_in), handover)
 
-    def skip(self, checksum: int) -> SegmentEdges:
+    def skip(self, checksum: int, time_s: Fraction) -> SegmentEdges:
         """Count the next frame without analysing it, in a run that has no state."""
-        return self._advance(checksum, True, {}, may_end_early=False)
+        if self._known is None:
+            return self._advance(checksum, True, {}, may_end_early=False)
+        lead_in = self._known(time_s)
+        return replace(self._advance(checksum, lead_in is not None, {}), lead_in=lead_in)
 
     def state(self) -> State:
         """Return the state from which the next segment can start."""
@@ -128,6 +181,15 @@ class ShotTracker:
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
         if self._transitions is not None:
             self._transitions = state.get("transitions", TransitionDetector())
+
+    def _find_cut(self, thumbnail: BgrThumbnail, time_s: Fraction) -> LeadIn | None:
+        is_detected = self._cuts.is_cut(thumbnail)
+        if self._known is not None:
+            return self._known(time_s)
+        if not (is_detected or self._forced(time_s)):
+            return None
+        bars = (self._bars or BarDetector()).as_array()
+        return LeadIn(tuple(bars.tolist()), (self._transitions or TransitionDetector()).progress)
 
     def _advance(
         self, checksum: int, cut: bool, previous: State | None, may_end_early: bool = True

@@ -73,6 +73,17 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its shot."
     " TIME defaults to --start. Repeat the option for more faces.",
 )
+@click.option(
+    "--shots",
+    type=NonEmptyPath(dir_okay=False),
+    metavar="FILE",
+    help="Options for single shots, in a file such as `scenivid shots` prints.",
+)
+@click.option(
+    "--update",
+    is_flag=True,
+    help="Replace an output of scenivid, and render only the shots whose options have changed.",
+)
 @setting_option("start")
 @setting_option("duration")
 @setting_option("end")
@@ -131,7 +142,8 @@ def _with_keyframes(
     if has_style and all(read_keyframe(image.path).shape[2] == 3 for image in images):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
-        check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
+        # Propagation can take minutes, so these come first.
+        check_output(output, source, settings.overwrite or settings.update)
         protect_stopped_run(output, settings.resume, settings.overwrite)
     over = settings.style if has_style else None
     prepared = keyframe_settings(source, images, settings, shown=shown, over=over, propagation=propagation)

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.settings import StylizeSettings, field_values
-from scenivid.errors import ScenividError
+from scenivid.engine.settings import StylizeSettings, field_values, shot_entries
+from scenivid.engine.shots.entries import ShotEntry, errors_at
+from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.errors import InputError, ScenividError
 from scenivid.machine.compiled_cache import file_sha256
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
@@ -37,6 +40,7 @@ _IGNORED_SETTINGS = frozenset(
         "serial",
         "strict",
         "tile",
+        "update",
         "workers",
     )
 )
@@ -50,6 +54,7 @@ _CHANGE_MESSAGES = {
     "grade": "the style's colour grade or LUT has changed",
     "textures": "the style's textures have changed",
     "cast": "--one-cast or its characters have changed",
+    "shots": "the entries of --shots have changed",
     "mask": "the mask has changed",
     "painted_film": "the stylized frames have changed",
 }
@@ -73,23 +78,12 @@ class Fingerprint:
     @classmethod
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
-        values = field_values(settings)
-        values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
-        effects, grade = settings.effects, settings.look.grade
-        values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
-        values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
-        values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
-        values["captions"] = "keep" if settings.captions == "keep" else None
-        values["mask"] = effects.mask and stat_digest(effects.mask)
-        inputs = filter(None, (source, settings.painted_film, effects.mask))
-        if not any(path.is_dir() or is_pattern(path) for path in inputs):
-            values["order"] = "auto"  # it has no effect, as for the videos of a batch
-        if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
-            values["onnx_output_range"] = settings.onnx.output_range
-        if (lineup := settings.look.lineup) and lineup.digest:
-            values["cast"] = lineup.digest
-        stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
-        return cls(_path_text(source), stat_digest(source), {**stored, "network": weights})
+        stored = stored_settings(source, settings, weights)
+        if entries := [entry for entry in shot_entries(settings) if entry.has_effect]:
+            looks = digest_looks(source, settings, weights, entries)
+            shots = ([entry.time_text, entry.cut, look] for entry, look in zip(entries, looks, strict=True))
+            stored["shots"] = digest_json(sorted(shots))
+        return cls(_path_text(source), stat_digest(source), stored)
 
     def with_content(self, source: Path) -> Fingerprint:
         """Add a digest of the source's bytes, which identifies it even if copying has changed its mtime.
@@ -131,6 +125,55 @@ class Fingerprint:
             else:
                 changes.append(_CHANGE_MESSAGES.get(name) or describe_change(name, before, after))
         return changes
+
+
+def stored_settings(source: Path, settings: StylizeSettings, weights: str | None) -> dict[str, Any]:
+    """`Fingerprint.settings`, apart from the entries of `--shots`."""
+    values = field_values(settings)
+    del values["shots"]
+    values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
+    effects, grade = settings.effects, settings.look.grade
+    values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
+    values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
+    values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
+    values["captions"] = "keep" if settings.captions == "keep" else None
+    values["mask"] = effects.mask and stat_digest(effects.mask)
+    inputs = filter(None, (source, settings.painted_film, effects.mask))
+    if not any(path.is_dir() or is_pattern(path) for path in inputs):
+        values["order"] = "auto"  # it has no effect, as for the videos of a batch
+    if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
+        values["onnx_output_range"] = settings.onnx.output_range
+    if (lineup := settings.look.lineup) and lineup.digest:
+        values["cast"] = lineup.digest
+    stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
+    return {**stored, "network": weights}
+
+
+def digest_look(stored: Mapping[str, Any]) -> str:
+    """Digest those of the `Fingerprint.settings` that determine the frames of a shot without an entry."""
+    return digest_json({name: value for name, value in stored.items() if name not in ("shots", "audio")})
+
+
+def digest_looks(
+    source: Path, settings: StylizeSettings, weights: str | None, entries: Iterable[ShotEntry]
+) -> list[str]:
+    """The same for the shot of each entry. `weights` are those of the run."""
+    digest_weights = cache(weights_digest)
+    digests = []
+    for entry in entries:
+        shot = settings_for_entry(settings, entry)
+        with errors_at(entry.place):
+            is_own = "style" in entry.options or shot.style != settings.style
+            try:
+                stored = stored_settings(source, shot, digest_weights(shot.style) if is_own else weights)
+            except OSError as exc:
+                raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
+        digests.append(digest_look(stored))
+    return digests
+
+
+def digest_json(values: object) -> str:
+    return hashlib.sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:20]
 
 
 def known_orders(recorded: str | None) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,7 @@ from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import RESTART_ADVICE, ConfigError, OutputError
 from scenivid.machine import atomic
-from scenivid.stages.shots import SegmentLengths, States
+from scenivid.stages.shots import Cut, SegmentLengths, States
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
 
 JOURNAL_FILE = "journal.json"
@@ -51,6 +52,24 @@ class Boundary:
     """What the effects did in those frames; None in the journals of releases that didn't record it."""
 
 
+@dataclass(frozen=True)
+class ShotStart:
+    """Where a shot begins in the source and in the output."""
+
+    cut: Cut
+    boundary: Boundary | None
+    """None for the first shot."""
+
+    @cached_property
+    def as_json(self) -> dict[str, Any]:
+        """It is cached, since the journal is written again after each segment."""
+        return asdict(self)
+
+    @classmethod
+    def from_json(cls, values: Mapping[str, Any]) -> ShotStart:
+        return cls(Cut.from_json(values["cut"]), values["boundary"] and Boundary(**values["boundary"]))
+
+
 @dataclass
 class Journal:
     """The progress of one run, as saved in its work folder. A segment that was added survives a crash."""
@@ -71,6 +90,8 @@ class Journal:
     """Whether the folder is worth keeping after an interruption even if it has no segments."""
     job_folder: Path | None = None
     """For a worker's part, the work folder of the whole output."""
+    shots: list[ShotStart] | None = field(default_factory=list)
+    """The shots so far, for `--update`; None unless each is known to begin a segment."""
 
     @property
     def frames(self) -> int:
@@ -139,6 +160,11 @@ class Journal:
             if previous:  # only the latest states are ever needed
                 self._states_file(previous).unlink(missing_ok=True)
 
+    def add_shot(self, start: ShotStart) -> None:
+        """Record a shot, unless the pass that was stopped at its start has done so."""
+        if self.shots is not None and not (self.shots and self.shots[-1].cut == start.cut):
+            self.shots.append(start)
+
     def save_boundary(self, boundary: Boundary, states: States) -> None:
         """Set the boundary at which the next segment begins, and save the state of the stages there."""
         self.boundary = boundary
@@ -151,8 +177,9 @@ class Journal:
             "version": _VERSION,
             "made": vars(self.fingerprint),
             "settled": self.resolved,
-            "pieces": [asdict(segment) for segment in self.segments],
+            "pieces": [vars(segment) for segment in self.segments],
             "at": None if self.boundary is None else asdict(self.boundary),
+            "shots": None if self.shots is None else [start.as_json for start in self.shots],
         }
         atomic.write_json(self.folder / JOURNAL_FILE, values)
 
@@ -163,7 +190,7 @@ class Journal:
 def segment_lengths(rate_hz: Fraction) -> SegmentLengths:
     """Return the limits of a segment's length. They depend only on the source, so all runs split it alike."""
     longest = max(_MIN_SEGMENT_FRAMES, min(_MAX_SEGMENT_FRAMES, round(_SEGMENT_S * rate_hz)))
-    return SegmentLengths(longest, max(_MIN_SEGMENT_FRAMES, longest // 4))
+    return SegmentLengths(longest, min_frames=1)  # `--update` can copy only whole segments
 
 
 def load_journal(folder: Path) -> Journal | None:
@@ -182,7 +209,8 @@ def load_journal(folder: Path) -> Journal | None:
         values = migrate_journal(values)
         segments = [Segment(**segment) for segment in values["pieces"]]
         boundary = Boundary(**values["at"]) if values["at"] else None
-        return Journal(folder, values["made"], segments, values["settled"], boundary)
+        shots = values.get("shots") and [ShotStart.from_json(start) for start in values["shots"]]
+        return Journal(folder, values["made"], segments, values["settled"], boundary, shots=shots)
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as exc:

@@ -10,6 +10,7 @@ A frame that is suddenly brighter is left out, until that light has lasted too l
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -205,16 +206,28 @@ class TransitionDetector:
     brightening_s: float | None = None
     """Time since the first of consecutive frames that are each much brighter than the last of `recent`."""
 
+    @property
+    def progress(self) -> tuple[bool, bool, bool]:
+        """All that outlasts a cut: whether there is a change, it is midway, and it is a transition."""
+        change = self.change
+        return (True, change.rest is None, change.is_transition) if change else (False, False, False)
+
+    @classmethod
+    def begin_shot(cls, image: BgrThumbnail, time_s: float, progress: Sequence[int]) -> TransitionDetector:
+        """The state after the first frame of a shot, given the `progress` before it."""
+        view = View.of(image)
+        has_change, is_midway, is_transition = map(bool, progress)
+        # The cut detector may take one frame of a quick transition for a cut.
+        change = _Change(view, 0.0, is_transition) if is_midway else None
+        # If it goes on getting brighter, that is no flash.
+        return cls(Handover(), time_s, (view,), (view,), change, _TIMING.flash_s if has_change else None)
+
     def after(self, image: BgrThumbnail, time_s: float, cut: bool) -> TransitionDetector:
         """The state after one more frame, given without its black bars. `cut` says whether it is one."""
+        if cut or not self.recent:
+            return self.begin_shot(image, time_s, self.progress)
         view = View.of(image)
         is_midway = self.change is not None and self.change.rest is None
-        if cut or not self.recent:
-            # The cut detector may take one frame of a quick transition for a cut.
-            change = self.change and _Change(view, 0.0, self.change.is_transition)
-            begun = TransitionDetector(Handover(), time_s, (view,), (view,), change if is_midway else None)
-            # If it goes on getting brighter, that is no flash.
-            return replace(begun, brightening_s=_TIMING.flash_s) if change else begun
         elapsed_s = time_s - self.time_s if time_s > self.time_s else USUAL_INTERVAL_S
         brightening_s = None
         if _is_much_brighter(self.recent[-1], view):

@@ -43,7 +43,7 @@ class PassThrough(Stage):
     name: str = "finish"
 
     def __call__(self, frame: Frame) -> Frame:
-        frame = replace(frame, segment=self.shots.skip(frame.segment.mark))
+        frame = replace(frame, segment=self.shots.skip(frame.segment.mark, frame.source.pts[0]))
         if self.format is None:
             return frame
         return replace(frame, result=convert_format(frame.source, self.format.depth, self.format.layout))

@@ -43,6 +43,14 @@ def is_seek_point(codec: CodecContext, packet: Packet[Any]) -> bool:
     return all(_slice_type(head) in _H264_INTRA_SLICES for head in slices)
 
 
+def with_start_codes(codec: CodecContext, packet: Packet[Any]) -> bytes:
+    """The data of a demuxed packet as encoders produce it: a start code replaces each length field."""
+    data = bytes(packet)
+    if not (size := _length_size(codec)):
+        return data
+    return b"".join(b"\0\0\0\1" + data[unit] for unit in _find_units(data, size))
+
+
 def _length_size(codec: CodecContext) -> int:
     """The size of the length field before each unit; 0 if there are start codes, or no NAL units."""
     header = codec.extradata or b""
@@ -57,10 +65,15 @@ def _unit_heads(codec: CodecContext, packet: Packet[Any]) -> Iterator[bytes]:
         starts = (code.end() for code in _START_CODE.finditer(data[:-1]))
         yield from (bytes(data[start : start + _HEAD_BYTES]) for start in starts)
         return
-    start = size
+    yield from (bytes(data[unit.start : unit.start + _HEAD_BYTES]) for unit in _find_units(data, size))
+
+
+def _find_units(data: bytes | memoryview, length_size: int) -> Iterator[slice]:
+    start = length_size
     while start < len(data):
-        yield bytes(data[start : start + _HEAD_BYTES])
-        start += int.from_bytes(data[start - size : start], "big") + size
+        stop = start + int.from_bytes(data[start - length_size : start], "big")
+        yield slice(start, stop)
+        start = stop + length_size
 
 
 def _slice_type(head: bytes) -> int:

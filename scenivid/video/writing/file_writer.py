@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from fractions import Fraction
 from functools import partial
@@ -133,6 +134,13 @@ class FileWriter(VideoWriter):
         for pts, duration in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
             self._video.skip(pts, duration)
 
+    def copy(self, earlier: Path, times: Sequence[Fraction], ticks: Mapping[str, Any]) -> Segment:
+        assert isinstance(self._video, SegmentedTrack)
+        with atomic.output_errors(self._target):
+            segment = self._video.copy(earlier, times)
+        self._ticks.restore(ticks)  # for the duration of the last frame
+        return segment
+
     def end_piece(self) -> Segment | None:
         if isinstance(self._video, DirectTrack):
             return None
@@ -150,6 +158,7 @@ class FileWriter(VideoWriter):
             raise OutputError(f"{self._target} can't be written: the source has no frames")
         if isinstance(self._video, SegmentedTrack):
             self.end_piece()
+            self._video.abandon()  # Windows can't replace a file that is open
             self._join(self._video, ticks.first)
         else:
             self._muxer.mux(self._video.finish())

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from fractions import Fraction
+from pathlib import Path
 from typing import Any, Self
 
 from scenivid.pixels import Clip, HasBitDepth, Layout, StoredClip
@@ -18,6 +21,8 @@ class VideoWriter(HasBitDepth, ABC):
     """Notes for the user about anything that could not be preserved; complete once `with` is left."""
     stored: Layout | None = None
     """The output's matrix and range if it is 8-bit 4:2:0; `write` then also accepts a `StoredClip`."""
+    names: tuple[str, ...] = ()
+    """The files of an image sequence, once it is finished."""
     restartable = False
     """Whether the output is written in segments, so that it can be resumed or split among workers."""
 
@@ -28,6 +33,17 @@ class VideoWriter(HasBitDepth, ABC):
 
     def skip(self, clip: Clip | StoredClip) -> None:
         """Advance past frames that another writer encodes."""
+
+    def copy(self, earlier: Path, times: Sequence[Fraction], ticks: Mapping[str, Any]) -> Segment:
+        """Take the next frames from an output with the same settings, in which they are whole segments.
+
+        Only a restartable writer can do so, and only between two segments.
+
+        Args:
+            times: the timestamps of these frames in the source.
+            ticks: what `ticks` was after them.
+        """
+        raise NotImplementedError
 
     def end_piece(self) -> Segment | None:
         """Finish the current segment and flush it to disk.

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import shutil
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -98,15 +101,7 @@ class SequenceWriter(VideoWriter):
             raise ValueError(f"expected RGB of {self.depth.__name__}")
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
         for pixels, alpha, pts in zip(clip.array, opacity, clip.pts, strict=True):
-            self._count += 1
-            name, source = f"{self._count:06d}", self._info.path
-            if self._info.names:
-                # A trimmed folder starts in the middle: the time tells which file this frame was.
-                index = round((pts - self._info.start) * self._info.rate_hz)
-                name = self._names[index] if self._names else name
-                source = (source if source.is_dir() else source.parent) / self._info.names[index]
-            name = f"{name}.png" if self._pattern is None else numbered_name(self._pattern, self._count)
-            self._unsynced.append(self._part / name)
+            path, source = self._add_frame(pts)
             data = encode_image(pixels, alpha, self._suffix, aspect=self._info.sample_aspect)
             if self._info.container == "frames" or self._info.profiles:
                 tags = _output_tags(self._info, source, self._strip_location)
@@ -115,7 +110,28 @@ class SequenceWriter(VideoWriter):
                 if tagged and tags.located and location.LOCATION_NOTE not in self.notes:
                     self.notes.append(location.LOCATION_NOTE)
             with atomic.output_errors(self._target):
-                self._unsynced[-1].write_bytes(data)
+                path.write_bytes(data)
+
+    def copy(self, earlier: Path, times: Sequence[Fraction], ticks: Mapping[str, Any]) -> Segment:
+        with atomic.output_errors(self._target):
+            for path, _ in map(self._add_frame, times):
+                shutil.copyfile(earlier / path.name, path)
+        segment = self.end_piece()
+        assert segment is not None
+        return segment
+
+    def _add_frame(self, pts: Fraction) -> tuple[Path, Path]:
+        """Count the next frame, and return the file to write and the one from which it was read."""
+        self._count += 1
+        name, source = f"{self._count:06d}", self._info.path
+        if self._info.names:
+            # A trimmed folder starts in the middle: the time tells which file this frame was.
+            index = round((pts - self._info.start) * self._info.rate_hz)
+            name = self._names[index] if self._names else name
+            source = (source if source.is_dir() else source.parent) / self._info.names[index]
+        name = f"{name}.png" if self._pattern is None else numbered_name(self._pattern, self._count)
+        self._unsynced.append(self._part / name)
+        return self._part / name, source
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
@@ -125,6 +141,7 @@ class SequenceWriter(VideoWriter):
                 if self._strip_location and self._may_hold_location:
                     for path in _visible_files(self._part):
                         erase_location(path)
+                self.names = tuple(path.name for path in _visible_files(self._part))
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible_files(self._target)) - self._count
                 if others > 0:

@@ -59,27 +59,26 @@ AddVideoStream = Callable[[OutputContainer], VideoStream]
 """Adds the video stream to an output that has not been started, and opens its encoder."""
 
 
-class SegmentEncoder:
-    """Encodes frames into the files of one segment, which is valid only after `finish`."""
+class SegmentWriter:
+    """Writes packets into the files of one segment, which is valid only after `finish`."""
 
-    def __init__(self, folder: Path, number: int, add_video: AddVideoStream, muxer: str) -> None:
+    def __init__(self, folder: Path, number: int) -> None:
         self._number = number
         self._data, self._index = _paths(folder, Segment(number, 0))
         self._file = self._data.open("wb")
         self._digest = hashlib.sha256()
         self._entries: list[tuple[int, int, bool]] = []
-        # This output is never started. It only configures the encoder as the real container would.
-        self._output = av.open(os.devnull, "w", format=muxer)
-        self._stream = add_video(self._output)
 
-    def encode(self, frame: VideoFrame | None) -> None:
-        """Append a frame, or flush the encoder with None. Packets are stored in the order of decoding."""
-        for packet in self._stream.encode(frame):
-            assert packet.pts is not None
-            content = bytes(packet)
-            self._digest.update(content)
-            self._file.write(content)
-            self._entries.append((len(content), packet.pts, packet.is_keyframe))
+    def add(self, content: bytes, pts: int, is_keyframe: bool) -> None:
+        """Append a packet, in the order of decoding."""
+        self._digest.update(content)
+        self._file.write(content)
+        self._entries.append((len(content), pts, is_keyframe))
+
+    def retime(self, ticks: Sequence[int]) -> None:
+        """Replace the timestamps of all packets with these, which are in the order of presentation."""
+        tick_of = dict(zip(sorted(pts for _, pts, _ in self._entries), ticks, strict=True))
+        self._entries = [(size, tick_of[pts], is_keyframe) for size, pts, is_keyframe in self._entries]
 
     def finish(self) -> Segment:
         """Write the JSON list of packets, flush it and the data to disk, and describe the segment.
@@ -87,8 +86,6 @@ class SegmentEncoder:
         Raises:
             OSError: the disk is full, or the like.
         """
-        self.encode(None)
-        self._output.close()  # else its memory waits for the garbage collector
         size = self._file.tell()
         self._file.close()
         atomic.sync(self._data)
@@ -97,10 +94,34 @@ class SegmentEncoder:
         return Segment(self._number, len(self._entries), size, self._digest.hexdigest())
 
     def abandon(self) -> None:
-        """Close the encoder and the file without finishing the segment."""
-        self._output.close()
+        """Close the file without finishing the segment."""
         with contextlib.suppress(OSError):  # unwritten data is no longer needed
             self._file.close()
+
+
+class SegmentEncoder(SegmentWriter):
+    """Encodes frames into one segment."""
+
+    def __init__(self, folder: Path, number: int, add_video: AddVideoStream, muxer: str) -> None:
+        super().__init__(folder, number)
+        # This output is never started. It only configures the encoder as the real container would.
+        self._output = av.open(os.devnull, "w", format=muxer)
+        self._stream = add_video(self._output)
+
+    def encode(self, frame: VideoFrame | None) -> None:
+        """Append a frame, or flush the encoder with None."""
+        for packet in self._stream.encode(frame):
+            assert packet.pts is not None
+            self.add(bytes(packet), packet.pts, packet.is_keyframe)
+
+    def finish(self) -> Segment:
+        self.encode(None)
+        self._output.close()  # else its memory waits for the garbage collector
+        return super().finish()
+
+    def abandon(self) -> None:
+        self._output.close()
+        super().abandon()
 
 
 def read_index(folder: Path, segment: Segment) -> tuple[Sequence[int], Sequence[int], Sequence[bool]]:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
+import av
 import numpy as np
 from av.packet import Packet
 from av.video.frame import VideoFrame
@@ -15,10 +17,14 @@ from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from scenivid.errors import OutputError
+from scenivid.machine import atomic
+from scenivid.video.container import TEXT_ERRORS
+from scenivid.video.headers.nal import with_start_codes
 from scenivid.video.writing.video_track.segments import (
     AddVideoStream,
     Segment,
     SegmentEncoder,
+    SegmentWriter,
     read_index,
     read_packets,
 )
@@ -198,6 +204,7 @@ class SegmentedTrack:
         self.ticks, self.segments = ticks, list(finished)
         self._folder, self._add_video, self._muxer = folder, add_video, muxer
         self._encoder: SegmentEncoder | None = None
+        self._earlier: Generator[tuple[int, Packet[Any]], None, None] | None = None
 
     def skip(self, pts: Fraction, length: Fraction | None) -> None:
         """Advance past a frame that another writer encodes."""
@@ -210,6 +217,28 @@ class SegmentedTrack:
         frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
         self.ticks.take_length(frame.pts)
         self._encoder.encode(frame)
+
+    def copy(self, earlier: Path, times: Sequence[Fraction]) -> Segment:
+        """Add a segment with the packets that the file `earlier` has for the next frames."""
+        self._earlier = self._earlier or _read_video_packets(earlier)
+        first = self.ticks.count
+        ticks = [self.ticks.add(pts, None) for pts in times]
+        for tick in ticks:
+            self.ticks.take_length(tick)
+        writer = SegmentWriter(self._folder, len(self.segments))
+        try:
+            packets = (packet for number, packet in self._earlier if number >= first)
+            for packet in islice(packets, len(ticks)):
+                assert packet.pts is not None and packet.stream is not None
+                content = with_start_codes(packet.stream.codec_context, packet)
+                writer.add(content, packet.pts, packet.is_keyframe)
+            writer.retime(ticks)  # the container may have rounded them
+            self.segments.append(writer.finish())
+        except ValueError as exc:
+            raise OutputError(f"{earlier} can't be copied: pass --overwrite in place of --update") from exc
+        finally:
+            writer.abandon()
+        return self.segments[-1]
 
     def end_segment(self) -> Segment | None:
         """Finish the current segment; None if there is none."""
@@ -237,7 +266,14 @@ class SegmentedTrack:
                 yield packet
 
     def abandon(self) -> None:
-        """Discard the current segment."""
+        """Discard the current segment, and close the file from which others were copied."""
+        if self._earlier is not None:
+            self._earlier.close()
         if self._encoder is not None:
             self._encoder.abandon()
             self._encoder = None
+
+
+def _read_video_packets(path: Path) -> Generator[tuple[int, Packet[Any]], None, None]:
+    with av.open(atomic.ffmpeg_url(path), **TEXT_ERRORS) as container:
+        yield from enumerate(packet for packet in container.demux(video=0) if packet.size)

@@ -1,0 +1,143 @@
+"""Reads and validates the entries of `--shots`, as far as that needs no source."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from fractions import Fraction
+from pathlib import Path
+from typing import Any
+
+from scenivid.engine.keywords import convert_time
+from scenivid.engine.people.face_point import check_characters, check_face_points
+from scenivid.errors import ConfigError, ScenividError
+from scenivid.machine.arguments import describe_value
+from scenivid.machine.filenames import expand_home
+from scenivid.machine.times import Time
+from scenivid.machine.toml import read_toml
+from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS
+
+_KEYS = ("at", "cut", *(name.replace("_", "-") for name in LOOK_OPTIONS))
+_POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters}
+
+
+@dataclass(frozen=True)
+class ShotEntry:
+    """What the user has chosen for one shot."""
+
+    at: Time
+    """Any time within the shot, counted from the source's first frame."""
+    cut: bool = False
+    """Whether a shot begins at that time, even if no cut is detected."""
+    options: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    """Values for some of `LOOK_OPTIONS`."""
+    place: str = field(default="", compare=False)
+    """Names the entry in errors."""
+
+    @property
+    def has_effect(self) -> bool:
+        return self.cut or bool(self.options)
+
+    def as_json(self) -> dict[str, Any]:
+        """The entry as `read_entries` takes it."""
+        return {"at": self.time_text, "cut": self.cut, **self.options}
+
+    @property
+    def time_text(self) -> str:
+        """`at` as an option takes it."""
+        return f"{float(self.at):.6f}" if isinstance(self.at, Fraction) else str(self.at)
+
+
+def read_entries(shots: object) -> tuple[ShotEntry, ...] | None:
+    """Read the path of a TOML file, or a list of mappings with its keys; None if there are no entries.
+
+    Raises:
+        ConfigError: the file can't be read, or an entry is invalid.
+    """
+    if shots is None:
+        return None
+    origin, folder = "shots", Path()
+    if isinstance(shots, str | os.PathLike):
+        path = Path(shots)
+        origin, folder, shots = str(path), path.parent, _read_tables(path)
+    if not isinstance(shots, list | tuple):
+        raise ConfigError(f"shots must be a file or a list of entries, got {describe_value(shots)}")
+    entries = (_read_entry(one, f"{origin}: entry {number}", folder) for number, one in enumerate(shots, 1))
+    return tuple(entries) or None
+
+
+@contextmanager
+def errors_at(place: str) -> Iterator[None]:
+    """Begin the message of a `ScenividError` with the place of an entry."""
+    try:
+        yield
+    except ScenividError as error:
+        error.args = (f"{place}: {error}",)
+        raise
+
+
+def _read_tables(path: Path) -> list[Any]:
+    try:
+        values = read_toml(path)
+    except OSError as exc:
+        raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
+    tables = values.pop("shot", [])
+    if values or not isinstance(tables, list):
+        key = next(iter(values), "shot")
+        raise ConfigError(f"{path}: {key!r} is outside an entry: begin each entry with [[shot]]")
+    return tables
+
+
+def _read_entry(table: object, place: str, folder: Path) -> ShotEntry:
+    if isinstance(table, ShotEntry):
+        return table
+    if not isinstance(table, Mapping) or "at" not in table:
+        raise ConfigError(f'{place} has no time: add one within its shot, such as at = "4.9"')
+    place = f"{place} (at {table['at']})"
+    values = {str(key).replace("-", "_"): value for key, value in table.items()}
+    with errors_at(place):
+        at = convert_time("at", values.pop("at"))
+        cut = _check_flag("cut", values.pop("cut", False))
+        options = {name: _check_option(name, value, folder) for name, value in values.items()}
+    return ShotEntry(Fraction(str(at)) if isinstance(at, int | float) else at, cut, options, place)
+
+
+def _check_option(name: str, value: Any, folder: Path) -> Any:
+    """Return the value for `StylizeSettings`. Files are looked for in `folder` first."""
+    key = name.replace("_", "-")
+    if name not in LOOK_OPTIONS:
+        raise _refuse_key(key, name in OPTIONS)
+    if name in _POINT_CHECKS:
+        return _POINT_CHECKS[name](value)
+    option = OPTIONS[name]
+    is_file = option.kind in ("file", "path")
+    if is_file and value in (None, "none"):
+        return None
+    if option.kind == "flag":
+        return _check_flag(key, value)
+    if option.is_numeric or option.choices:
+        return option.check(key, value)
+    if not isinstance(value, str | os.PathLike):
+        raise ConfigError(f"{key} must be a name or a path, got {describe_value(value)}")
+    text = expand_home(os.fspath(value))
+    if not text.strip():
+        raise ConfigError(EMPTY_STYLE if name == "style" else f"{key} is empty")
+    is_name = not is_file and not Path(text).suffix
+    return text if is_name or not (folder / text).exists() else str(folder / text)
+
+
+def _check_flag(key: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
+    return value
+
+
+def _refuse_key(key: str, is_option: bool) -> ConfigError:
+    if is_option:
+        return ConfigError(f"{key} applies to the whole file: remove it, and pass --{key} to the run")
+    similar = get_close_matches(key, _KEYS, n=1)
+    advice = f"did you mean {similar[0]}?" if similar else f"valid keys: {', '.join(_KEYS)}"
+    return ConfigError(f"unknown key {key!r}; {advice}")

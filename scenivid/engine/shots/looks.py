@@ -1,0 +1,36 @@
+"""Combines the settings of a run with those of an entry of `--shots`."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from scenivid.engine.default_style import resolve_default
+from scenivid.engine.people.face_point import parse_character
+from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.shots.entries import ShotEntry, errors_at
+
+
+def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSettings:
+    """Return the settings of an entry's shot, or raise `ConfigError` with the entry's place.
+
+    Its characters are added to those of the run, so that the other people stay as they are in other shots.
+    """
+    options = dict(entry.options)
+    if points := options.get("keep_face"):
+        options["keep_face"] = [_with_time(point, point, entry) for point in points]
+    if characters := options.get("character"):
+        own = (_with_time(value, parse_character(value)[0], entry) for value in characters)
+        options["character"] = [*(settings.character or ()), *own]
+    whole_file = {"shots": None, "face_recognition": settings.face_recognition}  # a style file may set it
+    with errors_at(entry.place):
+        shot = resolve_default(merge_settings(settings, options | whole_file))
+    if shot.faces == "anime" or points or characters:
+        return shot
+    return replace(shot, keep_face=None, character=None)
+
+
+def _with_time(value: str, point: str | None, entry: ShotEntry) -> str:
+    """Give the point with which a value begins the time of its entry, unless it has one."""
+    if point is None or "@" in point:
+        return value
+    return f"{point}@{entry.time_text}{value.removeprefix(point)}"

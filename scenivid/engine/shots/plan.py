@@ -1,0 +1,279 @@
+"""Assigns the entries of `--shots` to the shots of a run, and decides which shots `--update` copies."""
+
+from __future__ import annotations
+
+import json
+import logging
+from bisect import bisect_left, bisect_right
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import closing, suppress
+from dataclasses import asdict, dataclass, replace
+from fractions import Fraction
+from functools import cached_property
+from itertools import groupby
+from pathlib import Path
+
+from scenivid.engine.chain import Chain
+from scenivid.engine.request import Request
+from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
+from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
+from scenivid.engine.settings import StylizeSettings, shot_entries
+from scenivid.engine.shots.detection import find_cuts, find_shots
+from scenivid.engine.shots.entries import ShotEntry, errors_at
+from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
+from scenivid.errors import ConfigError
+from scenivid.machine import atomic
+from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
+from scenivid.stages.shots import Cut, LeadIn
+from scenivid.video.frame_clock import FrameClock
+from scenivid.video.open import open_video
+from scenivid.video.random_access import frame_index_at
+from scenivid.video.reading.reader import VideoReader
+
+_CUTS_FILE = "cuts.json"
+_ROUNDING_S = Fraction(1, 2000)
+"""A time that is rounded to milliseconds still names its frame."""
+_EPSILON_S = Fraction(1, 10**6)
+_LONG_SCAN = 1000
+"""Frames from which the search for cuts is announced."""
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class PlannedShot:
+    """One shot of a run, or consecutive ones that are treated alike."""
+
+    cut: Cut
+    last: int | None
+    """Index of its last frame in the source; None at the end of the run."""
+    look: str
+    """A digest of its settings."""
+    entry: ShotEntry | None = None
+    """None if it has the settings of the run."""
+    earlier: tuple[ShotStart, ...] = ()
+    end: Boundary | None = None
+    """If it is copied, its shots in the earlier output, and where they end."""
+
+
+@dataclass(frozen=True)
+class ShotPlan:
+    """The shots of a run with entries, or with shots to copy."""
+
+    shots: Sequence[PlannedShot]
+    forced: Sequence[int]
+    """The frames of the entries with `cut = true`."""
+
+    @cached_property
+    def lead_ins(self) -> dict[int, LeadIn]:
+        """By the first frame of each shot."""
+        return {shot.cut.frame: shot.cut.lead_in for shot in self.shots}
+
+    @cached_property
+    def copied_after(self) -> set[int]:
+        """The frames that precede a copied shot."""
+        return {shot.cut.previous for shot in self.shots if shot.end}
+
+    def spans(self, position: int, stop: int | None) -> Iterator[PlannedShot]:
+        """Join the shots after source frame `position` that one chain renders, or that are all copied.
+
+        Args:
+            stop: the number of output frames at which the pass ends. Only whole shots are copied.
+        """
+
+        def clip(shot: PlannedShot) -> PlannedShot:
+            is_whole = (
+                shot.end and position <= shot.cut.previous and (stop is None or shot.end.frames <= stop)
+            )
+            return shot if is_whole else replace(shot, earlier=(), end=None)
+
+        remaining = (clip(shot) for shot in self.shots if shot.last is None or shot.last > position)
+        for _, group in groupby(remaining, lambda shot: None if shot.end else shot.look):
+            shots = list(group)
+            earlier = tuple(start for shot in shots for start in shot.earlier)
+            yield replace(shots[0], last=shots[-1].last, earlier=earlier, end=shots[-1].end)
+
+
+@dataclass(frozen=True)
+class ShotPlanner:
+    """What is known about a run once the chain of its own settings is built."""
+
+    source: Path
+    settings: StylizeSettings
+    journal: Journal
+    reader: VideoReader
+    chain: Chain
+    request: Request
+    """Its job folder keeps the cuts for the workers and for `--resume`."""
+
+    def plan(self, earlier: EarlierOutput | None) -> ShotPlan | None:
+        """Return None if all frames are rendered with the run's settings; an update then notes why.
+
+        Raises:
+            ConfigError: an entry is beyond the end, or shares its shot with another.
+        """
+        record, obstacle = self._check_record(earlier)
+        shots: list[PlannedShot] = []
+        entries = self._locate_entries()
+        forced = sorted(frame for frame, entry in entries if entry.cut)
+        if entries or record:
+            cuts = self._load_cuts(record, forced)
+            shots = self._list_shots(cuts, self._assign(entries, cuts, forced))
+        if record:
+            shots = _mark_copies(shots, record)
+        copies = any(shot.end for shot in shots)
+        if earlier and not copies:
+            self.request.notes.append(
+                f"everything was rendered, because {obstacle or 'every shot has changed'}"
+            )
+        has_effect = copies or any(entry.has_effect for _, entry in entries)
+        return ShotPlan(shots, forced) if has_effect else None
+
+    @cached_property
+    def _run_look(self) -> str:
+        return digest_look(self.journal.fingerprint.settings)
+
+    def _check_record(self, earlier: EarlierOutput | None) -> tuple[Record | None, str]:
+        """The record from which shots can be copied, or the reason why there is none."""
+        if earlier is None or (record := earlier.record) is None:
+            return None, earlier.obstacle if earlier else ""
+        has_entries = any(entry.has_effect for entry in shot_entries(self.settings))
+        if not record.shots or not (self.settings.changes_image or has_entries):
+            return None, "the output can't be split at its cuts"
+        if changes := list_changes(record.resolved, digest_resolved(self.journal.resolved)):
+            is_same_look = record.look == self._run_look
+            choice = f"the choice of the {changes[0].replace('_', ' ')} has changed"
+            return None, choice if is_same_look else "the options of the run have changed"
+        return record, ""
+
+    def _locate_entries(self) -> list[tuple[int, ShotEntry]]:
+        """The entries with the indices of their frames, in the order of the file."""
+        entries, info = shot_entries(self.settings), self.reader.info
+        if entries and (self.reader.seconds is None or self.settings.painted_film):
+            raise ConfigError("--shots needs a video file or an image sequence to stylize: omit it")
+        clock = FrameClock(self.source, self.settings.reading)
+        located = []
+        for entry in entries:
+            with errors_at(entry.place):
+                time = clock.seconds(entry.at)
+                if info.duration is not None and time >= info.duration:
+                    end = f"{self.source.name} ends at {float(info.duration):.3f} s"
+                    raise ConfigError(f"the time is beyond the end, since {end}: choose an earlier one")
+            located.append((frame_index_at(self.reader, info.start + time + _ROUNDING_S), entry))
+        return located
+
+    def _load_cuts(self, record: Record | None, forced: list[int]) -> list[Cut]:
+        """Take the cuts from an earlier output or pass that has found the same ones, or search for them."""
+        if record and record.look == self._run_look and record.forced == forced:
+            return [start.cut for start in record.shots]
+        path = self.request.job_folder and self.request.job_folder / _CUTS_FILE
+        if path is not None:
+            with suppress(OSError, ValueError, KeyError, TypeError):
+                return [Cut.from_json(cut) for cut in json.loads(path.read_text(encoding="utf-8"))]
+        if (self.reader.frames or 0) >= _LONG_SCAN:
+            _log.info("Finding the shots in %s", self.source.name)
+        cuts = list(self._search(self.settings.start, self.settings.duration, forced))
+        if path is not None:
+            with atomic.output_errors(path.parent):
+                atomic.write_json(path, [asdict(cut) for cut in cuts])
+        return cuts
+
+    def _search(
+        self, start: Fraction | None, duration: Fraction | None, forced: list[int]
+    ) -> Generator[Cut, None, None]:
+        settings = self.settings
+        with open_video(self.source, settings.decoder, start, duration, settings.reading) as reader:
+            reader.size = self.reader.size
+            yield from find_cuts(reader, settings, self.chain.backend, set(forced))
+
+    def _assign(
+        self, entries: list[tuple[int, ShotEntry]], cuts: list[Cut], forced: list[int]
+    ) -> dict[int, ShotEntry]:
+        """Return the entry of each shot that has one, by its index in `cuts`."""
+        firsts = [cut.frame for cut in cuts if self._is_confirmed(cut, cuts[0], forced)]
+        assigned: dict[int, tuple[int, ShotEntry]] = {}
+        for frame, entry in self._select(entries, firsts[0], forced):
+            number = max(0, bisect_right(firsts, frame) - 1)
+            if number in assigned:
+                other_frame, other = assigned[number]
+                if other.options or entry.options or not self._are_listed_apart(other_frame, frame):
+                    raise ConfigError(
+                        f"{entry.place}: this is the same shot as {other.place.rpartition(': ')[2]}:"
+                        " merge them, or add cut = true to the later one"
+                    )
+            assigned[number] = frame, entry
+        numbers = (bisect_right(firsts, cut.frame) - 1 for cut in cuts)
+        return {index: assigned[number][1] for index, number in enumerate(numbers) if number in assigned}
+
+    def _is_confirmed(self, cut: Cut, first: Cut, forced: list[int]) -> bool:
+        """Whether the whole source has a cut too. An excerpt judges its first frames without their past."""
+        is_doubtful = first.frame > 0 and 0 < cut.frame - first.frame <= CONTEXT_FRAMES
+        return not is_doubtful or self._has_cut(cut.previous, cut.frame, forced)
+
+    def _select(
+        self, entries: list[tuple[int, ShotEntry]], first: int, forced: list[int]
+    ) -> list[tuple[int, ShotEntry]]:
+        """Drop the entries outside an excerpt, unless their shots reach into it."""
+        start, duration, seconds = self.settings.start or 0, self.settings.duration, self.reader.seconds
+        assert seconds is not None
+        stop = len(seconds) if duration is None else bisect_left(seconds, start + duration - _EPSILON_S)
+        frames = [frame for frame, entry in entries if entry.options]
+        before = max((frame for frame in frames if frame < first), default=first)
+        after = min((frame for frame in frames if frame >= stop), default=stop - 1)
+        low = first if self._has_cut(before, first, forced) else before
+        high = stop - 1 if self._has_cut(stop - 1, after, forced) else after
+        return [(frame, entry) for frame, entry in entries if low <= frame <= high]
+
+    def _has_cut(self, first: int, last: int, forced: list[int]) -> bool:
+        """Whether two frames are in different shots."""
+        if first >= last:
+            return False
+        assert self.reader.seconds is not None
+        start = max(Fraction(0), Fraction(self.reader.seconds[max(0, first - CONTEXT_FRAMES)]) - _EPSILON_S)
+        end = Fraction(self.reader.seconds[last]) + _EPSILON_S
+        with closing(self._search(start, end - start, forced)) as cuts:
+            return any(cut.frame > first for cut in cuts)
+
+    def _are_listed_apart(self, *frames: int) -> bool:
+        """Whether `scenivid shots` finds a cut between two frames. Another style may miss a faint one."""
+        return any(min(frames) < first <= max(frames) for first in self._listed_cuts)
+
+    @cached_property
+    def _listed_cuts(self) -> list[int]:
+        settings = self.settings
+        default = StylizeSettings(fps=settings.fps, order=settings.order, on_error=settings.on_error)
+        return [shot.first_frame for shot in find_shots(self.source, default)]
+
+    def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
+        run_look, weights = self._run_look, self.journal.fingerprint.settings["network"]
+        lasts = [*(cut.previous for cut in cuts[1:]), None]
+        shots = [PlannedShot(cut, last, run_look) for cut, last in zip(cuts, lasts, strict=True)]
+        entries = {number: entry for number, entry in entries.items() if entry.options}
+        looks = digest_looks(self.source, self.settings, weights, entries.values())
+        for (number, entry), look in zip(entries.items(), looks, strict=True):
+            if look != run_look:
+                models = self._face_models if settings_for_entry(self.settings, entry).effects.faces else []
+                shots[number] = replace(shots[number], look=digest_json([look, models]), entry=entry)
+        return shots
+
+    @cached_property
+    def _face_models(self) -> list[str]:
+        """The optional ones that are installed. `resolved` lists only those of the run's own settings."""
+        from scenivid.weights.wheel import FACES, find_extras, find_optional  # slow to import
+
+        return sorted(find_extras(FACES) | find_optional(FACES))
+
+
+def _mark_copies(shots: list[PlannedShot], record: Record) -> list[PlannedShot]:
+    """Mark the shots that the earlier output has with the same frames, lead-in and settings."""
+    lasts = [*(start.cut.previous for start in record.shots[1:]), None]
+    ends = [*(start.boundary for start in record.shots[1:]), record.end]
+    rendered = {
+        (start.cut, last, look): (start, end)
+        for start, last, look, end in zip(record.shots, lasts, record.looks, ends, strict=True)
+    }
+    marked = []
+    for shot in shots:
+        start, end = rendered.get((shot.cut, shot.last, shot.look), (None, None))
+        marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
+    return marked
