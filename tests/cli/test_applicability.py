@@ -36,6 +36,7 @@ VALUES = {
     "size": "50%",
     "character": ["hair=teal"],
     "keep-face": ["50%,50%"],
+    "shots": "shots.toml",
     "log-file": "log.txt",
     "start": 0.1,
     "duration": 0.2,
@@ -68,6 +69,7 @@ def run(tmp_path, monkeypatch, capsys):
     make_clip(tmp_path / "in.mkv")
     Image.new("RGB", (96, 64), "tan").save("photo.png")
     Path("plain.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
+    Path("shots.toml").write_text("[[shot]]\nat = 0\nexposure = 1")
 
     def run(config, line):
         Path("config.toml").write_text(config)
