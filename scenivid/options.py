@@ -294,6 +294,8 @@ class SettingsFields:
     """Settings for single shots: a TOML file, or its entries as mappings. They become `ShotEntry` objects."""
     update: bool = False
     """Replace an output that scenivid has written, and copy those of its shots that are unchanged."""
+    outside: str = option("keep", "Output", choices=("keep", "transparent"),
+        help="Keep what --only or --mask leaves out as filmed, or write it as alpha, for compositing.")
 # fmt: on
 
 

@@ -108,6 +108,13 @@ def _draws_characters(arguments: Arguments) -> bool:
     return bool(arguments.style_option("faces") == "anime" and (has_cels or not has_paints))
 
 
+def _has_cut_out(arguments: Arguments) -> bool:
+    return bool(arguments["mask"] or arguments["shots"]) or arguments.style_option("only") not in (
+        None,
+        "all",
+    )
+
+
 def _has_no_pipe(arguments: Arguments) -> bool:
     return all(str(arguments[name]) != "-" for name in ("source", "stylized", "output"))
 
@@ -139,6 +146,7 @@ STYLE_RULES: Rules = {
     "style_image": _is_onnx,
     "style_predictor": _is_onnx,
     "character": _draws_characters,
+    "outside": _has_cut_out,
     "propagation": only_with("painted"),
     "flow_weights": lambda arguments: arguments["flow"].startswith("raft"),
     "hdr": lambda arguments: not (arguments["lut"] or arguments.style_option("twos")),

@@ -1,4 +1,4 @@
-"""Chooses a format that keeps a source's transparency, for the outputs that scenivid names itself."""
+"""Chooses a format that keeps transparency for the outputs that scenivid names itself, and checks others."""
 
 from __future__ import annotations
 
@@ -6,15 +6,18 @@ from dataclasses import replace
 from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import InputError
+from scenivid.errors import ConfigError, InputError
+from scenivid.notes import Note
+from scenivid.video.formats import JPEG
 from scenivid.video.open import probe
 from scenivid.video.transparency import is_transparent
+from scenivid.video.writing.interface import VideoWriter
 
 
 def keep_transparency(
     source: Path, output: Path, settings: StylizeSettings, is_painted: bool = False
 ) -> tuple[Path, StylizeSettings]:
-    """Return the output and the settings, changed if they would lose the alpha of `source`.
+    """Return the output and the settings, changed if they would lose the alpha of `source` or of `outside`.
 
     A codec or a pixel format in `settings` is always used.
 
@@ -22,7 +25,7 @@ def keep_transparency(
         is_painted: whether the run has painted keyframes. ProRes would hold only their paint.
     """
     suffix, codec = output.suffix.lower(), settings.codec
-    if suffix == ".bmp":
+    if suffix in (".bmp", *JPEG):
         suffix = ".png"
     elif (suffix, codec) == (".mp4", "vp9"):  # only Matroska stores its alpha
         suffix = ".webm"
@@ -30,11 +33,24 @@ def keep_transparency(
         suffix, codec = _choose_video_format(source, settings, is_painted)
     else:
         return output, settings
-    if not _has_transparency(source, settings):
+    if settings.outside != "transparent" and not _has_transparency(source, settings):
         return output, settings
     if suffix != output.suffix.lower():
         output = output.with_suffix(suffix)
     return output, replace(settings, codec=codec)
+
+
+def check_alpha_kept(output: Path, settings: StylizeSettings, writer: VideoWriter) -> None:
+    """Raise `ConfigError` if `--outside transparent` has nothing to cut out, or the writer would drop it."""
+    if settings.outside != "transparent":
+        return
+    if not (settings.effects.only or settings.mask or settings.shots):
+        raise ConfigError("--outside transparent needs a part to cut out: pass --only or --mask")
+    if any(Note.TRANSPARENCY_LOST in note for note in writer.notes):
+        raise ConfigError(
+            f"{output} has no alpha for --outside transparent: write .mov with --codec prores, .webm,"
+            " or PNG images"
+        )
 
 
 def _choose_video_format(source: Path, settings: StylizeSettings, is_painted: bool) -> tuple[str, str | None]:

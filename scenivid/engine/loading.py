@@ -41,7 +41,8 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
     """Open the stylizer, not yet compiled, and describe it. The facts are None if no image is changed."""
     settings, video = request.settings, request.prestylized
     style: Stylizer = IdentityStylizer(stateless=settings.has_keyframes)
-    if settings.strength == 0 or request.own_flicker:
+    cuts_out = settings.outside == "transparent"
+    if (settings.strength == 0 and not cuts_out) or request.own_flicker:
         return style, None
     if keyframes is not None:
         return style, ModelFacts("keyframes", style.card, keyframes.short_side, stateless=True)
@@ -61,7 +62,7 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
     elif find_model_source(settings).name != "none":
         needs_torch = str(request.device) != "cpu" or request.tensors or settings.engine == "torch"
         style = request.model_cache.open(settings, request.device if needs_torch else None)
-    elif settings.changes_image:
+    elif settings.changes_image or cuts_out:
         return style, ModelFacts("identity", style.card, stateless=style.stateless)
     else:
         return style, None

@@ -40,9 +40,10 @@ def output_format(
     is_still = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
     width, height, aspect = output_shape(settings, info.shape, is_still and (to_image or not output.suffix))
     resized = None if (width, height) == (info.width, info.height) else (height, width)
-    info = replace(info, width=width, height=height, sample_aspect=aspect, alpha=info.alpha or layer_alone)
+    adds_alpha = layer_alone or settings.outside == "transparent"
+    info = replace(info, width=width, height=height, sample_aspect=aspect, alpha=info.alpha or adds_alpha)
     is_converted = bool(reader.info.color.hdr or reader.info.bit_depth > 8 or settings.lut)
-    needs_rgb = bool(info.color.kept or layer_alone or width % 2 or height % 2)
+    needs_rgb = bool(info.color.kept or adds_alpha or width % 2 or height % 2)
     return OutputFormat(info, resized, is_still, is_converted, layer_alone, needs_rgb)
 
 

@@ -197,7 +197,7 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
     except OSError as exc:
         if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc
-        raise InputError(f"{source} can't be read: {exc.strerror or exc}") from exc
+        raise InputError(f"{exc.filename or source} can't be read: {exc.strerror or exc}") from exc
 
 
 def _json_value(value: object) -> Any:

@@ -22,6 +22,7 @@ from typing import Any
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import EFFECTS
 from scenivid.engine import green_screen
+from scenivid.engine.alpha_format import check_alpha_kept
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
@@ -120,6 +121,7 @@ class Session:
             self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
             self._reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
+            check_alpha_kept(output, settings, self.writer)
             self._request = self._make_request(output, stylizer, prestylized, cache or ModelCache())
             if settings.shots and is_standard_output(output):  # the chains share one survey
                 job_folder = Path(stack.enter_context(TemporaryDirectory()))

@@ -20,6 +20,7 @@ from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
+from scenivid.stages.composite.cutout import CutOut
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.expose import Expose
 from scenivid.stages.face_metering import MeterFaces
@@ -96,6 +97,8 @@ def list_stages(
         stages.append(KeepLateCaptions(keep, _content_reader(request, plan)) if reuses else keep)
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too
         stages.append(FillGaps("hold", hold_drawing, workers, provides="holds"))
+    if settings.outside == "transparent":
+        stages.append(CutOut(backend, workers))
     check_order(stages)
     return stages
 
@@ -218,6 +221,7 @@ def composite_stage(
         later_frames=read_later_frames(request),
         device=str(request.device) if _is_on_cuda(request, plan) else None,
         scene_model=host_scene(request, plan, models) if models and plan.layered else None,
+        cuts_out=settings.outside == "transparent",
     )
 
 

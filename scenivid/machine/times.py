@@ -1,6 +1,6 @@
 """Times as users write them: seconds, frame numbers and timecodes.
 
-The web UI's `parseTimecode` reads the same forms; tests/times.json has the cases on which both must agree.
+The web UI (web/src/ui/i18n.ts) reads the same forms; tests/times.json has the cases on which both must agree.
 """
 
 from __future__ import annotations

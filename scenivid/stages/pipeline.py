@@ -29,7 +29,7 @@ _Function = Callable[[Any], Any]
 Product = (
     Literal["analysis", "step motion", "matte", "overlays", "headroom", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
-    | Literal["result", "corrected", "composited", "gaps", "captions", "holds"]
+    | Literal["result", "corrected", "composited", "gaps", "captions", "holds", "cutout"]
 )
 """What a stage adds to a part."""
 

@@ -16,6 +16,7 @@ from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects, Phase
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.planes import Plane
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
@@ -87,6 +88,7 @@ class Composite(PooledStage):
         later_frames: LaterFrames | None = None,
         device: str | None = None,
         scene_model: SceneModel | None = None,
+        cuts_out: bool = False,
     ) -> None:
         """Load what the layers need.
 
@@ -99,6 +101,7 @@ class Composite(PooledStage):
             batch_workers: the same for the frames of a batch.
             first_sky, face_models_note, later_frames, scene_model: as in `LayerContext`.
             device: the CUDA device on which the sky and the glow are drawn; None for the host.
+            cuts_out: masks make the frame transparent, instead of restoring the source.
 
         Raises:
             InputError: a sky file can't be used.
@@ -118,6 +121,7 @@ class Composite(PooledStage):
         self._tracks = effects.follow_motion
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._overlay = overlay
+        self._cuts_out = cuts_out
         self._pixel_aspect = pixel_aspect
         self._outcomes = outcomes or Outcomes()
         self._started = False
@@ -236,6 +240,8 @@ class Composite(PooledStage):
             if self._overlay.alone:
                 scene = replace(scene, result=replace(scene.result, alpha=np.empty_like(scene.result.luma)))
             self._overlay(scene)
+        if self._cuts_out and self._masking and scene.result.alpha is None:
+            scene = replace(scene, result=replace(scene.result, alpha=_read_alpha(styled)))
         for layer in self._masking:
             layer(scene)
         if scene.result.is_on_host:
@@ -252,6 +258,13 @@ class Composite(PooledStage):
 
         assert isinstance(frame, Clip), "the tensor backend gives RGB to its effects"
         return upload_canvas(frame, self.device)
+
+
+def _read_alpha(frame: Clip | StoredClip) -> Plane:
+    assert isinstance(frame, Clip), "a run with alpha passes RGB"
+    if frame.opacity is None:
+        return np.ones(frame.array.shape[2:], np.float32)
+    return np.asarray(frame.opacity[0, 0] / np.iinfo(frame.opacity.dtype).max, np.float32)
 
 
 def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:

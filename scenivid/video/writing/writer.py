@@ -124,6 +124,10 @@ def open_writer(
         writer = WebpWriter(target, info, settings.crf, settings.overwrite)
         return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
 
+    pixel_format = settings.pixel_format
+    if info.alpha and codec == "vp9" and container.muxer == "mp4":  # only Matroska stores its alpha
+        pixel_format = (pixel_format or "yuv420p").replace("yuva", "yuv")
+
     def open_file_writer(encoder: str) -> FileWriter:
         encoding = choose_encoding(
             codec,
@@ -131,7 +135,7 @@ def open_writer(
             settings.crf,
             settings.device,
             preset=settings.preset,
-            pixel_format=settings.pixel_format,
+            pixel_format=pixel_format,
             encoder=encoder,
         )
         return FileWriter(

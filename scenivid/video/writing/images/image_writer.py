@@ -62,7 +62,7 @@ class SequenceWriter(VideoWriter):
         if info.container != "frames":
             self.notes.append("an image sequence stores no timestamps or metadata")
         self.notes += frames_only_notes(info, "an image sequence stores only frames")
-        self.notes += pixel_aspect_notes(info, self._suffix)
+        self.notes += pixel_aspect_notes(info, self._suffix) + _alpha_notes(info, self._suffix)
         self._target, self._info, self._overwrite = target, info, overwrite
         stems = [Path(name).stem for name in info.names]
         self._names = stems if len(set(stems)) == len(stems) else []
@@ -171,8 +171,7 @@ class StillWriter(VideoWriter):
             self.notes.append("EXIF metadata omitted: it is kept only in .png, .jpg and .webp")
         elif self._tags.located:
             self.notes.append(location.LOCATION_NOTE)
-        if info.alpha and self._suffix not in _SUPPORTS_ALPHA:
-            self.notes.append(f"{self._suffix} {Note.TRANSPARENCY_LOST}")
+        self.notes += _alpha_notes(info, self._suffix)
         self.notes += pixel_aspect_notes(info, self._suffix)
         self._target, self._overwrite, self._aspect = target, overwrite, info.sample_aspect
         self._part = atomic.create_temp_file(target)
@@ -193,6 +192,10 @@ class StillWriter(VideoWriter):
                 atomic.publish(self._part, self._target, self._overwrite)
         finally:
             atomic.discard(self._part)
+
+
+def _alpha_notes(info: VideoInfo, suffix: str) -> list[str]:
+    return [f"{suffix} {Note.TRANSPARENCY_LOST}"] if info.alpha and suffix not in _SUPPORTS_ALPHA else []
 
 
 def encode_image(
