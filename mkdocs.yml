@@ -31,9 +31,9 @@ nav:
       - Webcam, pipes and plug-ins: integrations.md
       - Training and custom styles: training.md
   - Help:
+      - Fixing a result: fixing.md
       - FAQ and glossary: faq.md
       - Troubleshooting: troubleshooting.md
-      - My result still flickers: still-flickers.md
       - Changelog: repository/CHANGELOG.md    # docs/site_hooks.py adds the pages under repository/
   - Reference:
       - Command line: cli.md
