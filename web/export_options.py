@@ -11,7 +11,7 @@ from pathlib import Path
 
 from scenivid.options import OPTIONS, Option, SettingsFields
 from scenivid.renamed import RENAMED_KEYS
-from scenivid.ui.choices import STYLE_OPTIONS, Choices
+from scenivid.ui.choices import SHOT_OPTIONS, STYLE_OPTIONS, Choices
 
 MODULE = Path(__file__).parent / "src" / "ui" / "style-options.ts"
 _TEMPLATE = """\
@@ -31,6 +31,11 @@ export const STYLE_OPTIONS = {{
 export const ENGINE_DEFAULTS = {{
 {defaults}
 }} as const;
+
+/** The options that a single shot can have. */
+export const SHOT_OPTIONS = [
+{shot_options}
+] as const;
 
 /** The ends of the sliders. */
 export const RANGES = {{
@@ -58,6 +63,7 @@ def format_module() -> str:
         types="\n".join(types),
         initial=_format_properties(initial),
         defaults=_format_properties({name: getattr(SettingsFields, name) for name in options}),
+        shot_options="\n".join(f"  {json.dumps(name)}," for name in SHOT_OPTIONS),
         ranges=_format_properties(ranges),
         renamed=_format_properties(RENAMED_KEYS),
     )

@@ -17,12 +17,14 @@ from scenivid.engine import resolved_style
 from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, resolve_times
+from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command
-from scenivid.options import DEFAULT_STYLE, OPTIONS, PROPAGATIONS, SCENE_STYLE
+from scenivid.options import DEFAULT_STYLE, LOOK_OPTIONS, OPTIONS, PROPAGATIONS, SCENE_STYLE
 from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
 from scenivid.styles.zoo import entries
+from scenivid.ui.shots import SHOTS_FILE, Entries, check_entries, upload_key
 from scenivid.ui.storage import UPLOAD
 from scenivid.video.reading.settings import ReadSettings
 
@@ -44,6 +46,7 @@ PAINTED = "painted"
 """The style name of jobs with painted keyframes, and the name of the folder that holds those."""
 _ALWAYS_SET = ("strength", "consistency", "inference_size")
 """The options of a style that can't be None."""
+_UPLOAD_OPTIONS = ("sky", "mask", "like")
 _MAX_KEYFRAMES = 200
 _VIDEO = Path("video.mp4")
 """Stands for a source or an output where only its kind matters."""
@@ -98,6 +101,8 @@ class Choices(_StyleOptions):
     tone_map: str | None = None
     face_recognition: str | None = None
     order: str = StylizeSettings.order
+    shots: Entries | None = None
+    """The entries of `--shots`. Their options are limited like the job's own."""
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -124,6 +129,8 @@ class Choices(_StyleOptions):
             raise ConfigError("duration must be more than 0 seconds")
         if self.format is not None and self.format not in [*FORMATS]:
             raise ConfigError(f"format must be one of {', '.join(FORMATS)}, got {self.format!r}")
+        if self.shots is not None:
+            object.__setattr__(self, "shots", check_entries(self.shots))
 
     def _add_times(self, values: tuple[str, ...] | None) -> tuple[str, ...] | None:
         """Give each point a time, because previews have no `start` to default to."""
@@ -131,17 +138,23 @@ class Choices(_StyleOptions):
         return values and tuple(re.sub("%(?=:|$)", f"%@{time}", value) for value in values)
 
     @classmethod
-    def from_json(cls, values: Mapping[str, Any]) -> Choices:
+    def from_json(cls, values: Mapping[str, Any], is_job: bool = False) -> Choices:
         """Build the options from a request's JSON values; missing ones are as on the command line.
 
         Raises:
-            ConfigError: an option is unknown or out of range, or the style is not installed.
+            ConfigError: an option is unknown or out of range, a style is not installed, or a request
+                that is for no job has `shots`.
         """
         known = [field.name for field in fields(cls)]
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
+        if choices.shots and not is_job:
+            raise ConfigError(
+                "only a job takes shots: to preview a shot, send its options as the request's own"
+            )
+        choices._check_shots()
         if "style" not in values:
             choices = choices._with_default_style()
         style = choices.over or ("none" if choices.painted else choices.style)
@@ -150,6 +163,14 @@ class Choices(_StyleOptions):
             defaults = configured_settings(style)
             return replace(choices, **{name: getattr(defaults, name) for name in missing})
         return choices
+
+    def _check_shots(self) -> None:
+        """Validate each entry like a request of its own, so that it can name no other files."""
+        plain = {"style": "none", **{name: getattr(self, name) for name in _ALWAYS_SET}}
+        for given, entry in zip(self.shots or (), read_entries(self.shots) or (), strict=True):
+            options = {name: given[name] for name, value in entry.options.items() if value is not None}
+            with errors_at(entry.place):
+                self.from_json(plain | options)
 
     def _with_default_style(self) -> Choices:
         """Use the style that the command line would use with these options."""
@@ -169,8 +190,16 @@ class Choices(_StyleOptions):
 
     @property
     def uploads(self) -> dict[str, str]:
-        """The options whose value is an upload name, with those names."""
-        return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
+        """The options whose value is an upload name, with those names. A shot's have an `upload_key`."""
+        values = {name: getattr(self, name) for name in _UPLOAD_OPTIONS}
+        for index, entry in enumerate(self.shots or ()):
+            values |= {upload_key(index, name): entry.get(name) for name in _UPLOAD_OPTIONS}
+        return {key: value for key, value in values.items() if _is_upload(value)}
+
+    @property
+    def of_whole_file(self) -> Choices:
+        """Without the options that a shot can have."""
+        return replace(self, shots=None, **{name: getattr(Choices, name) for name in SHOT_OPTIONS})
 
     @property
     def face_points(self) -> list[str]:
@@ -206,7 +235,11 @@ class Choices(_StyleOptions):
         return output_format
 
     def arguments(
-        self, still: bool, painted: Sequence[str] = (PAINTED,), files: Files = NO_FILES
+        self,
+        still: bool,
+        painted: Sequence[str] = (PAINTED,),
+        files: Files = NO_FILES,
+        shots: str = SHOTS_FILE,
     ) -> list[str]:
         """Return the arguments of `scenivid stylize`, with all style options, to override config.toml.
 
@@ -214,15 +247,17 @@ class Choices(_StyleOptions):
             still: the source is an image.
             painted: the values of `--painted`, if there are keyframes.
             files: the paths that replace `uploads`.
+            shots: the value of `--shots`, if there are any.
         """
         keyframes = [word for value in painted for word in ("--painted", value)]
         arguments = keyframes if self.painted else ["--style", self.style]
         arguments += ["--style", self.over] if self.over else []
         arguments += ["--propagation", self.propagation] if self.propagation else []
+        arguments += ["--shots", shots] if self.shots else []
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             needed = field.name in STYLE_OPTIONS or value != field.default
-            if field.name in OPTIONS and value is not None and needed:
+            if field.name in OPTIONS and field.name != "shots" and value is not None and needed:
                 flag = field.name.replace("_", "-")
                 if isinstance(value, bool):
                     arguments.append(f"--{flag}" if value else f"--no-{flag}")
@@ -238,8 +273,7 @@ class Choices(_StyleOptions):
     def command(self, source: str, output: str, still: bool, files: Files = NO_FILES) -> str:
         """Return the shell command that gives the same result in a terminal."""
         names = [f"./{name}" if name.startswith("-") else name for name in (source, output)]
-        titles = {name: Path(path.name) for name, path in files.items()}
-        return format_command(["stylize", *names, *self.arguments(still, files=titles)])
+        return format_command(["stylize", *names, *self.arguments(still, files=without_folders(files))])
 
     def job_settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO, output: Path = _VIDEO
@@ -249,7 +283,7 @@ class Choices(_StyleOptions):
         Raises:
             ConfigError: config.toml or an environment variable is invalid.
         """
-        arguments = replace(self, format=None, hdr="sdr").arguments(False, files=files)
+        arguments = replace(self, format=None, hdr="sdr", shots=None).arguments(False, files=files)
         settings = resolve_settings([*arguments, "--device", device, "--", str(source), str(output)])
         settings = settings if source is _VIDEO else resolve_times(source, settings)
         return replace(settings, style=self.over or self.style)
@@ -265,6 +299,10 @@ class Choices(_StyleOptions):
         """As `job_settings`, for reading `source` alone, which needs no style and no uploads."""
         choices = Choices(style="none", on_error=self.on_error, tone_map=self.tone_map, order=self.order)
         return choices.job_settings(source=source).reading
+
+
+SHOT_OPTIONS = tuple(field.name for field in fields(Choices) if field.name in LOOK_OPTIONS)
+"""The options that an entry of `shots` takes."""
 
 
 def configured_settings(style: str | None = None) -> StylizeSettings:
@@ -297,6 +335,11 @@ def _styles_version() -> tuple[object, ...]:
 def _installed_styles(version: tuple[object, ...]) -> tuple[str, ...]:
     """Listing the styles is slower than a thumbnail, hence the cache."""
     return (*(entry.name for entry in entries(plugins=False) if entry.is_ready), *plugin_names(), "none")
+
+
+def without_folders(files: Files) -> Files:
+    """The names that the files have for the user."""
+    return {name: Path(path.name) for name, path in files.items()}
 
 
 def as_paths(files: Mapping[str, str]) -> dict[str, Path]:

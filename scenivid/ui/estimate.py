@@ -123,6 +123,8 @@ def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpee
             choices.inference_size,
         ):
             continue
+        if job.updates:  # it has copied frames
+            continue
         report = queue.jobs.report(job) or {}
         size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("inference_size")))
         if size and report.get("frames", 0) >= _MIN_FRAMES and job.started and job.finished:

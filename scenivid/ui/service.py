@@ -23,10 +23,18 @@ from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.machine import locks
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import card_of, entries
-from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, configured_settings, configured_style
+from scenivid.ui.choices import (
+    STYLE_OPTIONS,
+    Choices,
+    Files,
+    configured_settings,
+    configured_style,
+    without_folders,
+)
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
+from scenivid.ui.shots import format_shots
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.storage import UPLOAD, Storage, new_id, read_object, strip_folders
@@ -159,9 +167,10 @@ class UiService:
             ConfigError: the sky or the reference image is a video.
         """
         items = {option: self.sources.find(user, name) for option, name in choices.uploads.items()}
-        for option, use in ("sky", "the sky"), ("like", "the colours"):
-            if option in items and not items[option].still:
-                raise ConfigError(f"{items[option].title} is not an image: choose a PNG or JPEG for {use}")
+        uses = {"sky": "the sky", "like": "the colours"}
+        for key, item in items.items():
+            if (use := uses.get(key.rpartition(".")[2])) and not item.still:
+                raise ConfigError(f"{item.title} is not an image: choose a PNG or JPEG for {use}")
         return {option: source.path for option, source in items.items()}
 
     def start_propagation(
@@ -277,7 +286,10 @@ class UiService:
         title = source.title if name.startswith(UPLOAD) else str(source.path)
         choices = source.with_format(choices)
         files = self.files(user, choices)
-        return {"command": choices.command(title, result_name(source, choices), source.still, files)}
+        return {
+            "command": choices.command(title, result_name(source, choices), source.still, files),
+            "shots": choices.shots and format_shots(choices.shots, without_folders(files)),
+        }
 
 
 @contextlib.contextmanager

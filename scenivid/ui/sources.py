@@ -10,11 +10,13 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.stages.analyse.cuts import CutDetector
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
+from scenivid.video.frame_clock import FrameClock
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
@@ -73,6 +75,14 @@ class SourceFile:
         if choices.format is not None or not self.transparent:
             return choices
         return replace(choices, format="mov-prores" if self.hdr and choices.hdr == "keep" else "webm")
+
+    def check_shot_times(self, choices: Choices) -> None:
+        """Refuse an entry of `shots` that is beyond the end. Only a run can tell that two share a shot."""
+        clock = FrameClock(self.path, self.reading, self.title)
+        for entry in read_entries(choices.shots) or ():
+            with errors_at(entry.place):
+                if self.duration is not None and clock.seconds(entry.at) >= self.duration:
+                    raise ConfigError(f"the time is beyond the end of {self.title} ({self.duration:.3f} s)")
 
     def find_poster_time(self) -> float:
         """As `poster_at`, and 0 for an image."""

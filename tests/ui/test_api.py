@@ -91,7 +91,7 @@ def test_cancel_and_resume(client: TestClient, upload: str, children: FakeChildr
         ({"source": "upload:x"}, "upload the file first"),
         ({"source": "/etc/passwd"}, "no such file in"), ({"source": "in.mkv", "strength": 2}, "strength"),
         ({"source": "in.mkv", "style": "/x.onnx"}, "no style"), ({"source": "in.mkv", "typo": 1}, "typo"),
-        ([1], "object"), ({"source": "x" * 70000}, "too large"),
+        ([1], "object"), ({"source": "x" * 2**19}, "too large"),
     ],
     ids=lambda value: str(value)[:30],
 )  # fmt: skip
@@ -108,7 +108,7 @@ def test_a_wrong_request_is_answered_in_one_line(client: TestClient, values: obj
         ("stills", {"before": "perhaps"}, "before"),
         ("previews", {"at": -1}, "at"),
         ("sheets", {"count": 1.5}, "count"),
-        ("keyframes", {"likely": [1, "2"]}, "likely.1"),
+        ("keyframes", {"likely": [1, None]}, "likely.1"),
         ("estimate", {"sources": "in.mkv"}, "sources"),
     ],
 )
@@ -355,6 +355,6 @@ def test_more_than_was_announced_is_refused(client: TestClient) -> None:
 def test_openapi_describes_every_body_and_every_option(client: TestClient) -> None:
     paths = client.get("/api/openapi.json").json()["paths"]
     jobs = paths["/api/jobs"]["post"]["requestBody"]["content"]["application/json"]["schema"]
-    assert set(jobs["properties"]) == {"source", *(field.name for field in fields(Choices))}
+    assert set(jobs["properties"]) == {"source", "end", *(field.name for field in fields(Choices))}
     bare = [path for path, how in paths.items() if "post" in how and "requestBody" not in how["post"]]
     assert all(path.endswith(("cancel", "resume", "restore", "flicker", "views", "faces")) for path in bare)

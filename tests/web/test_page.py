@@ -178,6 +178,7 @@ def test_cuts_before_after_videos_and_saved_styles(page, tmp_path):
     choose(page, source, "aozora", "Draft")
     page.get_by_role("button", name="Cut at").click()  # fails if there are several
     assert page.get_by_label("Frame", exact=True).input_value() == "5"
+    assert page.get_by_role("radio", name="This shot").count() == 0  # this back end has no options for shots
     page.get_by_label("Trim start").fill("2")
     page.get_by_label("Strength").fill("0.9")
     finished(page, tmp_path / "result.mp4")

@@ -73,7 +73,7 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
         "/command", openapi_extra=JobBody.openapi(), summary="Get the command line for a source and options"
     )
     def command(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
-        return service.command(user, body.source, body.choices())
+        return service.command(user, body.source, body.choices(is_job=True))
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
     def disk(user: User) -> dict[str, Any]:

@@ -52,7 +52,9 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         summary="Submit a job: a source and options",
     )
     def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
-        choices, source = body.choices(), service.sources.find(user, body.source)
+        choices, source = body.choices(is_job=True), service.sources.find(user, body.source)
+        if choices.shots:  # config.toml may change its frame rate
+            service.sources.find(user, body.source, choices).check_shot_times(choices)
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
@@ -65,12 +67,15 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         user: User, body: Annotated[_EstimateBody, Depends(_EstimateBody.read)]
     ) -> dict[str, Any]:
         first_name = next(iter(body.sources), None)
-        choices = Choices.from_json(resolve_request(service.sources, user, first_name, body.options))
+        values = resolve_request(service.sources, user, first_name, body.options)
+        choices = Choices.from_json(values, is_job=True)
         sources = [service.sources.find(user, name) for name in body.sources]
         measure = partial(service.stills.time_frame, files=service.files(user, choices))
         estimates = estimate(queue, sources, choices, measure)
         for first in sources[:1]:
             size = output_size((first.height, first.width), choices, first.still)
+            if queue.find_reusable(user, first.path, first.with_format(choices)):
+                estimates["seconds"] = None  # only the run knows which shots have changed
             estimates["height"], estimates["width"] = size
         return estimates
 

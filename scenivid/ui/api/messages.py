@@ -24,10 +24,10 @@ from scenivid.effects.settings import SKIES
 from scenivid.errors import ConfigError, InputError
 from scenivid.options import OPTIONS, PROPAGATIONS, Option
 from scenivid.ui.api.times import resolve_request
-from scenivid.ui.choices import FORMATS, Choices
+from scenivid.ui.choices import FORMATS, SHOT_OPTIONS, Choices
 
-_MAX_JSON_BYTES = 2**16
-"""Size limit of a JSON request; all options together need far less."""
+_MAX_JSON_BYTES = 2**19
+"""Size limit of a JSON request, enough for a thousand shots with all their options."""
 
 
 async def _user_of(request: Request) -> str:  # FastAPI would run a synchronous dependency in a thread
@@ -120,6 +120,12 @@ JOB_OPTIONS: dict[str, Any] = {
         "items": TEXT,
         "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character",
     },
+    "shots": {
+        "type": "array",
+        "items": {"type": "object", "required": ["at"]},
+        "description": "for jobs only: the entries of --shots, each with `at`, and any of `cut`, "
+        + ", ".join(SHOT_OPTIONS),
+    },
 }
 
 
@@ -166,8 +172,8 @@ class JobBody(Body):
     option_schemas = JOB_OPTIONS
     source: str = Field(description="the name of an upload (`upload:…`), or a path inside a --folder")
 
-    def choices(self) -> Choices:
-        return Choices.from_json(self.options)
+    def choices(self, is_job: bool = False) -> Choices:
+        return Choices.from_json(self.options, is_job)
 
 
 class FrameBody(JobBody):

@@ -19,6 +19,7 @@ from scenivid.styles.paths import names_file
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
+from scenivid.ui.shots import SHOTS_FILE
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import Storage, clean_name, is_id, read_object, strip_folders
 from scenivid.ui.work.latest_frame import latest_time
@@ -69,12 +70,16 @@ class UiJob:
     """Files of the uploaded sky, mask and reference image."""
     propagation_seconds: float = 0.0
     """The time that its keyframes took to propagate before it was submitted."""
+    updates: bool = False
+    """Whether its result begins as a copy of an earlier one, whose unchanged shots it keeps."""
 
     def arguments(self, folder: Path) -> list[str]:
         """Return the command-line arguments. Results are for sharing, so the GPS location is removed."""
+        painted = self._painted_values(folder / PAINTED)
         return [
             "stylize", str(self.source_path), str(folder / self.result),
-            *self.choices.arguments(self.still, self._painted_values(folder / PAINTED), self.files),
+            *self.choices.arguments(self.still, painted, self.files, str(folder / SHOTS_FILE)),
+            *(["--update", "--overwrite"] if self.updates else []),
             *([] if self.still else ["--resume"]), "--strip-location", "--progress", "json", "--json",
         ]  # fmt: skip
 
@@ -189,7 +194,7 @@ class JobStore:
             "size": self.result(job).stat().st_size if done else None,
             "notes": [strip_folders(note, *folders) for note in notes],
             "note_codes": [note_code(note) for note in notes],
-            **{name: report.get(name) for name in ("frames", "keyframes")},
+            **{name: report.get(name) for name in ("frames", "frames_copied", "keyframes")},
             "seconds": seconds,
             "keyframe_seconds": report.get("keyframe_seconds", 0.0) + job.propagation_seconds,
             "flicker": read_object(self.folder(job) / FLICKER) if done else None,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import shutil
 import threading
 import time
 from collections.abc import Callable
@@ -12,8 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, InputError, ScenividError, one_line
+from scenivid.machine import atomic
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
+from scenivid.ui.shots import SHOTS_FILE, format_shots
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import new_id, strip_folders
 from scenivid.ui.work.child import Child, ChildRunner, Spawn
@@ -107,6 +110,14 @@ class Queue(ChildRunner):
             user_jobs = [job for job in self._jobs.values() if job.user == user]
         return sorted(user_jobs, key=lambda job: -job.number)
 
+    def find_reusable(self, user: str, source: Path, choices: Choices) -> UiJob | None:
+        """The last result of a source that may have some of the shots that `choices` ask for."""
+        for job in self.all(user):
+            is_comparable = job.source_path == source and job.choices.of_whole_file == choices.of_whole_file
+            if job.state == "done" and is_comparable and not job.still and self.jobs.result(job).exists():
+                return job if job.choices.shots or choices.shots else None
+        return None
+
     def finished(self) -> list[UiJob]:
         """Everybody's jobs that are done."""
         with self._changed:
@@ -179,7 +190,7 @@ class Queue(ChildRunner):
     def _recover(self, job: UiJob) -> UiJob:
         if job.state != "running":
             return job
-        if self.jobs.result(job).exists():  # it appears only when it is complete
+        if self.jobs.result(job).exists() and not job.updates:  # it appears only when it is complete
             job = transition(job, "done", finished=self._clock())
         else:
             job = transition(job, "queued")
@@ -218,9 +229,22 @@ class Queue(ChildRunner):
                 self._changed.wait()
             return None
 
+    def _prepare(self, job: UiJob, folder: Path) -> UiJob:
+        """Put the files that a job's command line needs into its folder."""
+        copy_keyframes(job.pictures, folder / PAINTED)
+        if job.choices.shots:
+            files = {key: path.absolute() for key, path in job.files.items()}
+            atomic.write_file(folder / SHOTS_FILE, format_shots(job.choices.shots, files))
+        if job.updates or not (earlier := self.find_reusable(job.user, job.source_path, job.choices)):
+            return job
+        with self._changed:  # first, so that the next server doesn't take the copy for the result
+            job = self._update(replace(job, updates=True))
+        shutil.copyfile(self.jobs.result(earlier), self.jobs.result(job))
+        return job
+
     def _run(self, job: UiJob) -> None:
         folder = self.jobs.folder(job)
-        copy_keyframes(job.pictures, folder / PAINTED)
+        job = self._prepare(job, folder)
         with self._changed:
             if self._closing:
                 return

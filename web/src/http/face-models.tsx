@@ -5,7 +5,8 @@ import { sleep } from "../ui/async.ts";
 import type { Options } from "../ui/backend.ts";
 import { Button } from "../ui/controls.tsx";
 import { t } from "../ui/i18n.ts";
-import { inheritedRecognition, options, resolved, revision, setOptions } from "../ui/state.ts";
+import { setLook } from "../ui/shots.tsx";
+import { inheritedRecognition, resolved, revision, stageOptions } from "../ui/state.ts";
 import { revealed } from "../ui/wipe.tsx";
 import { get, post, query } from "./api.ts";
 
@@ -38,7 +39,7 @@ async function download(): Promise<void> {
 
 export function FaceModels() {
   const { state, error } = status.value,
-    wanted = needsModels(options.value);
+    wanted = needsModels(stageOptions.value);
   useLayoutEffect(() => void (wanted && state === "missing" && download()), [wanted]);
   if (wanted && state === "downloading")
     return (
@@ -50,7 +51,7 @@ export function FaceModels() {
     <div class="notice" role="status">
       <span>{t("error_models")}</span>
       <Button onClick={download}>{t("try_again")}</Button>
-      <Button onClick={() => setOptions({ faces: "keep" })}>{t("offer_faces")}</Button>
+      <Button onClick={() => setLook({ faces: "keep" })}>{t("offer_faces")}</Button>
       <details>
         <summary>{t("details")}</summary>
         <small lang="en">{error}</small>

@@ -140,8 +140,7 @@ const http: Backend = {
   cast: async ({ id }, options, point) =>
     (await post<{ people: Face[] | null }>("cast", { source: id, point, ...toApi(options) })).people,
   estimate: ({ id }, options) => post("estimate", { sources: [id], ...toApi(options) }),
-  command: async ({ id }, options) =>
-    (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,
+  command: ({ id }, options) => post("command", { source: id, ...toApi(options) }),
   skyUrl: name => `/scenivid/sky-${name}.webp`,
 
   submit: ({ id }, options) => post("jobs", { source: id, ...toApi(options) }).then(refreshJobs),

@@ -99,9 +99,16 @@ function Footer() {
     used = disk.value.jobs + uploads;
   const { sky, like } = settings.value,
     { link } = server.value;
-  const keep = [sky, like, ...clips.value.flatMap(one => [sourceIdOf(one), one.mask, ...imagesOf(one.trip)])].filter(
-    Boolean,
-  );
+  const keep = [
+    sky,
+    like,
+    ...clips.value.flatMap(one => [
+      sourceIdOf(one),
+      one.mask,
+      ...imagesOf(one.trip),
+      ...(one.shots ?? []).flatMap(shot => [shot.sky, shot.mask, shot.like]),
+    ]),
+  ].filter(Boolean);
   useLatest(
     async () => (disk.value = await get<typeof disk.value>("disk").catch(() => disk.value)),
     [keep, jobs.value.map(({ state }) => state)],

@@ -17,9 +17,24 @@ import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
 import { choosingFaces, togglePlayback } from "./playback.ts";
 import { removed, Results } from "./results.tsx";
 import { RoundTripTasks } from "./round-trip.ts";
+import { CutSearch } from "./shots.tsx";
 import { NextKeyframe } from "./single-frame.tsx";
 import { aspectRatio, notes, Stage } from "./stage.tsx";
-import { backend, cameraOpen, clip, clips, connect, failure, jobs, options, report, source } from "./state.ts";
+import {
+  backend,
+  cameraOpen,
+  clip,
+  clips,
+  connect,
+  editsShot,
+  failure,
+  jobs,
+  lastChanged,
+  options,
+  report,
+  shotEntry,
+  source,
+} from "./state.ts";
 import { load, store } from "./storage.ts";
 import { fullscreen, Timeline, Transport } from "./timeline.tsx";
 import "./css/base.css";
@@ -151,6 +166,7 @@ function Editor() {
         <NextKeyframe />
         {cameraOpen.value ? <CameraActions /> : <Actions />}
       </div>
+      {backend.cuts && of && of.frames > 1 && <CutSearch of={of} />}
       {backend.keyframes && <RoundTripTasks />}
     </section>
   );
@@ -176,6 +192,7 @@ function Messages() {
           silent && t("camera_silent"),
           source.value?.warning,
           optionHint(),
+          shotEntry.value && !editsShot.value && lastChanged.value! in shotEntry.value && t("shot_overrides"),
           ...notes.value.map(note => noteText(note, options.value)),
         ]
           .filter(Boolean)

@@ -28,7 +28,12 @@ export interface Options extends StyleOptions {
   /** Null is MP4 for a video and PNG for an image. */
   format: string | null;
   hdr: "keep" | null;
+  /** Needs `Backend.cuts`. */
+  shots: ShotOptions[] | null;
 }
+
+/** Options that override a job's in the shot that contains the time `at`. With `cut`, a shot begins at that time. */
+export type ShotOptions = { at: number; cut?: boolean } & Partial<Omit<Options, "shots">>;
 
 export interface Style {
   name: string;
@@ -246,7 +251,7 @@ export interface Backend {
   close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */
   find?(id: string): Promise<Source>;
-  /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time, while no job runs. */
+  /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time. */
   cuts?(source: Source, start: number, end: number): Promise<number[]>;
   /** Renders about five seconds from `at`, at most to the end of the trimmed range, until `signal` aborts. */
   preview?(
@@ -260,8 +265,8 @@ export interface Backend {
   measure?(job: Job, onProgress: (progress: Progress) => void): Promise<void>;
   /** The URL of an archive of results. Without it, they are downloaded one by one. */
   archiveUrl?(jobs: Job[]): string;
-  /** The equivalent command line. */
-  command?(source: Source, options: Options): Promise<string>;
+  /** The equivalent command line, and the text of the file shots.toml if it reads one. */
+  command?(source: Source, options: Options): Promise<{ command: string; shots?: string | null }>;
   /** A picture of a built-in sky. */
   skyUrl?(name: string): string;
   /** Loads the user's own style from a file with one of these suffixes. */

@@ -1,7 +1,7 @@
 /** Opening files, remembering them across reloads, and starting their jobs. */
 import { batch, effect } from "@preact/signals";
-import type { Failure, Job, Painting, Source, Trim } from "./backend.ts";
-import { localError, t } from "./i18n.ts";
+import type { Failure, Job, Painting, ShotOptions, Source, Trim } from "./backend.ts";
+import { localError, parseTimecode, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult } from "./playback.ts";
 import {
@@ -27,6 +27,7 @@ import {
   type RoundTrip,
   selectedClips,
   setOptions,
+  shotChosen,
   sourceIdOf,
   styleChanges,
   trimKey,
@@ -44,6 +45,7 @@ type StoredClip = {
   mask?: string | null;
   keep_face?: string[] | null;
   character?: string[] | null;
+  shots?: ShotOptions[] | null;
   part?: Partial<Trim>;
   own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">;
   trip?: RoundTrip;
@@ -62,6 +64,7 @@ const newClip = (title: string, more: Partial<Clip>): Clip => ({
   mask: null,
   keep_face: null,
   character: null,
+  shots: null,
   ...more,
 });
 const byKey = (key: number) => clips.value.find(one => one.key === key);
@@ -69,7 +72,10 @@ const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModif
 
 export function showClip(next: Clip | undefined): void {
   batch(() => {
-    if (next?.key !== currentKey.value) updateClip(currentKey.value, { frame: frame.value });
+    if (next?.key !== currentKey.value) {
+      updateClip(currentKey.value, { frame: frame.value });
+      shotChosen.value = false;
+    }
     [currentKey.value, playing.value, cameraOpen.value, failure.value] = [next?.key ?? null, false, false, null];
     if (!next?.source) return;
     const [first, end] = rangeOf(next, next.source),
@@ -172,6 +178,12 @@ function toPainting(entry: string, known: Painting[] = []): Painting {
   return { ...known.find(one => one.image === image && one.time === time), image, time, problem: null };
 }
 
+/** A job that a script has submitted may give the time of a shot as text. */
+const inSeconds = (entry: ShotOptions, { rate }: Source): ShotOptions =>
+  typeof entry.at === "number"
+    ? entry
+    : { ...entry, at: (parseTimecode(String(entry.at).replace(/s$/, ""), rate) + 0.5) / rate };
+
 /** Goes back to the clip and the options of a job, and plays its result. */
 export async function openJob({
   id,
@@ -207,7 +219,11 @@ export async function openJob({
         trip.paintings.length ? "replaced" : "added",
         painted.length,
       );
-    setOptions({ ...rest, [isImage ? "picture" : "format"]: format });
+    setOptions({
+      ...rest,
+      shots: rest.shots?.map(entry => inSeconds(entry, source)) ?? null,
+      [isImage ? "picture" : "format"]: format,
+    });
     updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
   });
   playResult();
@@ -254,8 +270,17 @@ const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] =>
 
 /** A clip whose source has expired is dropped. One that can't be opened now keeps its edits, and shows the error. */
 async function restoreClip(stored: StoredClip): Promise<Clip | undefined> {
-  const { name, title = name, ticked = true, mask = null, keep_face = null, character = null, part } = stored;
-  const edits = { selected: ticked, mask, keep_face, character, ...part, ...(await restoreKeyframes(stored)) };
+  const {
+    name,
+    title = name,
+    ticked = true,
+    mask = null,
+    keep_face = null,
+    character = null,
+    shots = null,
+    part,
+  } = stored;
+  const edits = { selected: ticked, mask, keep_face, character, shots, ...part, ...(await restoreKeyframes(stored)) };
   return backend.find!(name).then(
     source => newClip(source.title, { source, ...edits }),
     error => (hasExpired(error) ? undefined : newClip(title, { error, unavailableId: name, ...edits })),
@@ -263,7 +288,7 @@ async function restoreClip(stored: StoredClip): Promise<Clip | undefined> {
 }
 
 function storeClip(one: Clip): StoredClip {
-  const { key, title, selected, mask, keep_face, character, start, duration, painted, trip } = one;
+  const { key, title, selected, mask, keep_face, character, shots, start, duration, painted, trip } = one;
   return {
     name: sourceIdOf(one)!,
     title,
@@ -272,6 +297,7 @@ function storeClip(one: Clip): StoredClip {
     mask,
     keep_face,
     character,
+    shots,
     part: { start, duration },
     own: painted && toStored(painted),
     trip,

@@ -20,12 +20,14 @@ import {
   inertOptions,
   inheritedRecognition,
   lastChanged,
-  options,
+  editedOptions,
+  editsShot,
   presets,
   previewOptions,
   resolved,
   sameOptions,
   setOptions,
+  options,
   settings,
   source,
   styleChanges,
@@ -35,7 +37,8 @@ import {
   trip,
   updateClip,
 } from "./state.ts";
-import { RANGES, STYLE_OPTIONS } from "./style-options.ts";
+import { isFindingShot, setLook, shotName, ShotSwitch } from "./shots.tsx";
+import { RANGES, SHOT_OPTIONS, STYLE_OPTIONS } from "./style-options.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
 const SKIES = ["auto", "day", "dusk", "night"] as const,
@@ -61,14 +64,17 @@ const HINTS: Record<string, Key> = {
 };
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
+const isOffered = (name: keyof Options) =>
+  supports(name) && (!editsShot.value || SHOT_OPTIONS.some(one => one === name));
+
 type EffectName = "sky" | "glow" | "faces" | "twos" | "auto_exposure" | "captions" | "only";
 
 /** The style's own value is stored as null, so that the next style brings its own. */
 const unlessDefault = <Name extends EffectName>(name: Name, value: Options[Name]) =>
-  value === styleDefaults(options.value.style)[name] ? null : value;
+  value === styleDefaults(editedOptions.value.style)[name] ? null : value;
 
 function setEffect<Name extends EffectName>(name: Name, value: Options[Name]): void {
-  setOptions({ [name]: unlessDefault(name, value) });
+  setLook({ [name]: unlessDefault(name, value) });
 }
 
 /** On a phone, all options but the styles are in a sheet. */
@@ -79,7 +85,7 @@ export function Sidebar() {
     of = source.value,
     box = useRef<HTMLDivElement>(null),
     open = sheetOpen.value;
-  const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
+  const advanced = useSignal(Boolean(editedOptions.peek().like)); // a reference image from an earlier visit shouldn't act unseen
   const hadFocus = box.current?.contains(document.activeElement);
   useLayoutEffect(
     () =>
@@ -112,31 +118,34 @@ export function Sidebar() {
     );
   return (
     <div class="options" ref={box}>
-      <Styles />
-      <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>
-        {t("options")}
-      </Button>
-      <div class="sheet" data-open={open}>
-        <div class="row title">
-          <strong>{t("options")}</strong>
-          <Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button>
+      <ShotSwitch />
+      <fieldset disabled={isFindingShot()}>
+        <Styles />
+        <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>
+          {t("options")}
+        </Button>
+        <div class="sheet" data-open={open}>
+          <div class="row title">
+            <strong>{editsShot.value ? `${t("options")} · ${shotName()}` : t("options")}</strong>
+            <Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button>
+          </div>
+          {isOffered("sky") && <Skies />}
+          <Effects />
+          <div class="sliders">
+            <Slider name="strength" />
+            <Slider name="line_width" />
+            <Slider name="exposure" />
+            <Slider name="saturation" />
+          </div>
+          {!cameraOpen.value && !editsShot.value && <Output />}
+          <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
+            <summary>{t("advanced")}</summary>
+            {advanced.value && <Advanced />}
+          </details>
+          {backend.presets && <PresetPanel />}
+          {Slot && <Slot />}
         </div>
-        {supports("sky") && <Skies />}
-        <Effects />
-        <div class="sliders">
-          <Slider name="strength" />
-          <Slider name="line_width" />
-          <Slider name="exposure" />
-          <Slider name="saturation" />
-        </div>
-        {!cameraOpen.value && <Output />}
-        <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
-          <summary>{t("advanced")}</summary>
-          {advanced.value && <Advanced />}
-        </details>
-        {backend.presets && <PresetPanel />}
-        {Slot && <Slot />}
-      </div>
+      </fieldset>
     </div>
   );
 }
@@ -181,7 +190,7 @@ function Styles() {
       );
   }, [now.style, preset?.id, source.value?.isImage]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
-    <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
+    <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setLook(changes)}>
       <Thumbnail options={{ ...base, ...changes, ...more }} counter={blankTiles} />
       <span>{name}</span>
     </Choice>
@@ -202,7 +211,7 @@ function Styles() {
         ),
       )}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
-      {backend.keyframes && source.value?.isImage === false && <KeyframeTile />}
+      {backend.keyframes && source.value?.isImage === false && !editsShot.value && <KeyframeTile />}
       {backend.styleFiles && (
         <FileButton
           class="tile"
@@ -222,7 +231,7 @@ function Styles() {
 }
 
 function Skies() {
-  const { sky } = resolved(options.value);
+  const { sky } = resolved(editedOptions.value);
   const tile = (name: "keep" | (typeof SKIES)[number], picture: ComponentChildren) => (
     <Choice class="tile" name="sky" checked={sky === name} onChange={() => setEffect("sky", name)}>
       {picture}
@@ -233,7 +242,7 @@ function Skies() {
     <Group label={t("sky")} class="skies">
       {tile("keep", <Thumbnail />)}
       {SKIES.map(name => tile(name, <img class="thumbnail" src={backend.skyUrl?.(name)} alt="" />))}
-      <FileOption name="sky" id={["keep", ...SKIES].includes(sky) ? null : options.value.sky} tile />
+      <FileOption name="sky" id={["keep", ...SKIES].includes(sky) ? null : editedOptions.value.sky} tile />
     </Group>
   );
 }
@@ -246,7 +255,7 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
       found.value = !id
         ? undefined
         : await backend.find?.(id).catch(({ status }: Failure) => {
-            if (status === 404 && !signal.aborted) setOptions({ [name]: null }); // the server deletes unused uploads after a day
+            if (status === 404 && !signal.aborted) setLook({ [name]: null }); // the server deletes unused uploads after a day
             return undefined;
           });
     },
@@ -256,8 +265,9 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
     const key = currentKey.value,
       opened = await openFile(file);
     if (name !== "mask" && !opened.isImage) throw localError(t("error_not_image", { title: file.name }));
-    if (name === "mask") updateClip(key, { mask: opened.id });
-    setOptions(name === "mask" ? { only: unlessDefault("only", "all") } : { [name]: opened.id });
+    if (name !== "mask") return setLook({ [name]: opened.id });
+    if (key !== currentKey.value) return updateClip(key, { mask: opened.id });
+    setLook({ mask: opened.id, only: unlessDefault("only", "all") });
   }
   return (
     <FileButton
@@ -281,10 +291,10 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
 }
 
 function Effects() {
-  const { style, glow, faces, only, mask } = resolved(options.value);
+  const { style, glow, faces, only, mask } = resolved(editedOptions.value);
   return (
     <>
-      {supports("glow") && (
+      {isOffered("glow") && (
         <Group label={t("effects")}>
           <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>
             {t("faces")}
@@ -299,13 +309,13 @@ function Effects() {
           </Choice>
         </Group>
       )}
-      {supports("only") && (
+      {isOffered("only") && (
         <Group label={t("only")}>
           {(["all", "people", "subjects", "background"] as const).map(area => (
             <Choice
               name="only"
               checked={!mask && only === area}
-              onChange={() => setOptions({ only: unlessDefault("only", area), mask: null })}
+              onChange={() => setLook({ only: unlessDefault("only", area), mask: null })}
             >
               {t(`only_${area}`)}
             </Choice>
@@ -318,7 +328,7 @@ function Effects() {
 }
 
 function Output() {
-  const { quality, size } = resolved(options.value),
+  const { quality, size } = resolved(editedOptions.value),
     { width = 0, height = 0 } = source.value ?? {},
     id = useId();
   const sizes = SIZES.filter(
@@ -326,27 +336,27 @@ function Output() {
   );
   return (
     <div class="output">
-      {supports("quality") && !source.value?.isImage && (
+      {isOffered("quality") && !source.value?.isImage && (
         <Group label={t("quality")}>
           {QUALITIES.map(name => (
             <Choice
               name="quality"
               title={t(`quality_${name}_about`)}
               checked={name === (quality ?? estimate.value?.quality ?? "standard")}
-              onChange={() => setOptions({ quality: name })}
+              onChange={() => setLook({ quality: name })}
             >
               {t(`quality_${name}`)}
             </Choice>
           ))}
         </Group>
       )}
-      {supports("size") && (
+      {isOffered("size") && (
         <div class="field field-row">
           <label for={id}>{t("size")}</label>
           <select
             id={id}
             value={size ?? 0}
-            onChange={event => setOptions({ size: Number(event.currentTarget.value) || null })}
+            onChange={event => setLook({ size: Number(event.currentTarget.value) || null })}
           >
             <option value={0}>{t("size_auto")}</option>
             {sizes.reverse().map(side => (
@@ -364,12 +374,12 @@ type SliderProps = { name: Exclude<keyof typeof RANGES, "sky_drift">; low?: numb
 /** With `pictures`, its two ends are shown on the current frame. */
 function Slider({ name, low = 0, pictures }: SliderProps) {
   const id = useId(),
-    value = resolved(options.value)[name]!,
+    value = resolved(editedOptions.value)[name]!,
     [min, max] = RANGES[name];
   const text = name === "exposure" ? `${value > 0 ? "+" : ""}${value.toFixed(2)}` : percent(value);
   const end = (at: number) =>
     pictures && <Thumbnail options={{ ...previewOptions.value, [name]: at }} label={percent(at)} />;
-  if (!supports(name) || inertOptions(options.value.style).includes(name)) return null;
+  if (!isOffered(name) || inertOptions(editedOptions.value.style).includes(name)) return null;
   return (
     <div class="field field-row" title={optionHint(name)}>
       <label for={id}>{t(`option_${name}`)}</label>
@@ -384,7 +394,7 @@ function Slider({ name, low = 0, pictures }: SliderProps) {
           value={value}
           aria-valuetext={text}
           style={`--to:${(100 * (value - min)) / (max - min)}%`}
-          onInput={event => setOptions({ [name]: event.currentTarget.valueAsNumber })}
+          onInput={event => setLook({ [name]: event.currentTarget.valueAsNumber })}
         />
         {end(1)}
         <span aria-hidden="true">{text}</span>
@@ -394,7 +404,7 @@ function Slider({ name, low = 0, pictures }: SliderProps) {
 }
 
 function Advanced() {
-  const now = resolved(options.value),
+  const now = resolved(editedOptions.value),
     of = source.value,
     isVideo = !of?.isImage && !cameraOpen.value,
     id = useId();
@@ -406,20 +416,20 @@ function Advanced() {
       <Slider name="glow" pictures />
       {now.faces === "anime" && <Slider name="face_strength" low={0.25} pictures />}
       {isVideo && <Slider name="consistency" />}
-      {supports("inference_size") && (
+      {isOffered("inference_size") && (
         <Group label={t("detail")}>
           {([360, "auto", "full"] as const).map(side => (
             <Choice
               name="inference_size"
               checked={side === now.inference_size}
-              onChange={() => setOptions({ inference_size: side })}
+              onChange={() => setLook({ inference_size: side })}
             >
               {t(`detail_${side}`)}
             </Choice>
           ))}
         </Group>
       )}
-      {supports("auto_exposure") && !inertOptions(options.value.style).includes("auto_exposure") && (
+      {isOffered("auto_exposure") && !inertOptions(editedOptions.value.style).includes("auto_exposure") && (
         <Group label={t("light")}>
           <Choice
             title={t("auto_exposure_about")}
@@ -430,7 +440,7 @@ function Advanced() {
           </Choice>
         </Group>
       )}
-      {supports("captions") && (
+      {isOffered("captions") && (
         <Group label={t("captions")}>
           <Choice
             title={t("captions_about")}
@@ -441,13 +451,13 @@ function Advanced() {
           </Choice>
         </Group>
       )}
-      {supports("like") && (
+      {isOffered("like") && (
         <Group label={t("like")}>
-          <FileOption name="like" id={options.value.like} />
-          {now.like && <Button icon="close" label={t("like_remove")} onClick={() => setOptions({ like: null })} />}
+          <FileOption name="like" id={editedOptions.value.like} />
+          {now.like && <Button icon="close" label={t("like_remove")} onClick={() => setLook({ like: null })} />}
         </Group>
       )}
-      {isVideo && supports("twos") && (
+      {isVideo && isOffered("twos") && (
         <Group label={t("video")}>
           <Choice
             title={t("twos_about")}
@@ -456,23 +466,23 @@ function Advanced() {
           >
             {t("twos")}
           </Choice>
-          {of?.hdr && (
+          {of?.hdr && !editsShot.value && (
             <Choice
               checked={Boolean(now.hdr)}
-              onChange={on => (on && setEffect("twos", false), setOptions({ hdr: on ? "keep" : null }))}
+              onChange={on => (on && setEffect("twos", false), setLook({ hdr: on ? "keep" : null }))}
             >
               {t("hdr")}
             </Choice>
           )}
         </Group>
       )}
-      {formats.length > 1 && (
+      {formats.length > 1 && !editsShot.value && (
         <div class="field field-row">
           <label for={id}>{t("format")}</label>
           <select
             id={id}
             value={settings.value[format] ?? (of?.transparent ? "webm" : formats[0])}
-            onChange={event => setOptions({ [format]: event.currentTarget.value })}
+            onChange={event => setLook({ [format]: event.currentTarget.value })}
           >
             {formats.map(name => (
               <option value={name}>{t(`format_${name}` as Key)}</option>
@@ -483,8 +493,8 @@ function Advanced() {
       <div class="row">
         <Button
           onClick={() =>
-            setOptions({
-              ...styleOptions(options.value.style),
+            setLook({
+              ...styleOptions(editedOptions.value.style),
               quality: null,
               size: null,
               format: null,
@@ -502,22 +512,34 @@ function Advanced() {
 }
 
 function CommandLine() {
-  const text = useSignal(""),
+  const answer = useSignal<{ command: string; shots?: string | null }>({ command: "" }),
     of = source.value!;
   useLatest(
-    async () => (text.value = await backend.command!(of, options.value).catch(error => error.message)),
+    async () => (answer.value = await backend.command!(of, options.value).catch(error => ({ command: error.message }))),
     [of.id, options.value],
   );
+  const { command, shots } = answer.value;
   return (
     <Group label={t("command_line")} class="command">
       <code>
-        {text.value.split(/ (?=--)/).map(part => (
+        {command.split(/ (?=--)/).map(part => (
           <>
             <span>{part}</span>{" "}
           </>
         ))}
       </code>
-      <CopyButton text={text.value} />
+      <div class="row">
+        <CopyButton text={command} />
+        {shots && (
+          <a
+            class="chip"
+            href={`data:application/toml;charset=utf-8,${encodeURIComponent(shots)}`}
+            download="shots.toml"
+          >
+            {t("download")}: shots.toml
+          </a>
+        )}
+      </div>
     </Group>
   );
 }

@@ -1,6 +1,6 @@
 /** What the stage shows at the playhead, and the commands that move the playhead. */
 import { batch, computed, effect, signal } from "@preact/signals";
-import { backend, cameraOpen, compared, frame, isBusy, job, playing, rangeOf, source, stageOptions } from "./state.ts";
+import { backend, cameraOpen, compared, frame, isBusy, job, options, playing, rangeOf, source } from "./state.ts";
 
 /** The motion preview: its first frame, and how many frames are ready. */
 export const motion = signal<{ first: number; count: number } | null>(null);
@@ -32,7 +32,9 @@ export const restingFrame = signal(0);
 effect(() => void (playing.value || view.value === "live" || (restingFrame.value = frame.value)));
 
 // A motion preview belongs to one source and one set of options.
-const subject = computed(() => JSON.stringify([source.value?.id, stageOptions.value, compared.value?.id]));
+const subject = computed(() =>
+  JSON.stringify([source.value?.id, { ...options.value, format: null, hdr: null }, compared.value?.id]),
+);
 subject.subscribe(stop);
 
 export function stop(): void {
@@ -71,7 +73,7 @@ export function togglePlayback(): void {
 
 /** From outside the trimmed range, or from its last frame, it begins at the range's start. */
 function playPreview(): void {
-  const [first, end] = rangeOf(stageOptions.value, source.value!);
+  const [first, end] = rangeOf(options.value, source.value!);
   if (!within(frame.value, [first, end - 1])) frame.value = first;
   motion.value = { first: frame.value, count: 0 };
   playing.value = true;

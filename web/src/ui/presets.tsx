@@ -5,6 +5,7 @@ import type { Options, Preset } from "./backend.ts";
 import { loadPresets } from "./clips.ts";
 import { Button, CopyButton, Deleted } from "./controls.tsx";
 import { t } from "./i18n.ts";
+import { setLook } from "./shots.tsx";
 import { styleLabel } from "./stage.tsx";
 import {
   backend,
@@ -16,7 +17,6 @@ import {
   recognition,
   report,
   resolved,
-  setOptions,
   settings,
   source,
   timeOf,
@@ -72,7 +72,7 @@ export function PresetPanel() {
       isCompared = compared.value?.id === preset.id;
     return (
       <li key={preset.id} class="preset row">
-        <Button class="" onClick={() => setOptions(presetOptions(preset))}>
+        <Button class="" onClick={() => setLook(presetOptions(preset))}>
           <img class="thumbnail" src={preset.imageUrl} alt="" />
           {preset.name}
         </Button>

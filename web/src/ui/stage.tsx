@@ -9,6 +9,7 @@ import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
 import { choosingFaces, inspected, motion, stop, view, within, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
+import { untilOptionsChange } from "./shots.tsx";
 import {
   backend,
   type Clip,
@@ -205,7 +206,7 @@ function Motion({ source: of, first }: { source: Source; first: number }) {
     await backend.preview!(
       of,
       timeOf(first, of),
-      stageOptions.value,
+      untilOptionsChange(stageOptions.value, of),
       update => {
         if (!signal.aborted)
           [preview.value, canSwitch.value, motion.value] = [

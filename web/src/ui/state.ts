@@ -11,15 +11,17 @@ import type {
   Preset,
   Progress,
   Sheets,
+  ShotOptions,
   Source,
   Trim,
 } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
+import { entryOf, listShots, shotAt } from "./cuts.ts";
 import { load, renameKeys, store } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
-const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null };
+const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null, shots: null };
 export const DEFAULTS: Options = {
   style: "",
   ...STYLE_OPTIONS,
@@ -38,6 +40,7 @@ const NEUTRAL = {
   glow: 0,
   faces: "keep",
   only: "all",
+  layers: "off",
   captions: "stylize",
   ink: 0.3,
 } as const;
@@ -135,6 +138,8 @@ export const clips = signal<Clip[]>([]);
 export const currentKey = signal<number | null>(null);
 export const cameraOpen = signal(false);
 export const frame = signal(0);
+/** The user has chosen to change the shot at the playhead alone. */
+export const shotChosen = signal(false);
 export const playing = signal(false);
 /** The preset that is shown on the left side in place of the source. */
 export const compared = signal<Preset | null>(null);
@@ -159,11 +164,32 @@ export const source = computed(() => (cameraOpen.value ? undefined : clip.value?
 export const trip = computed(() => (source.value && clip.value!.trip) ?? NEW_TRIP);
 export const selectedClips = computed(() => clips.value.filter(({ selected, error }) => selected && !error));
 export const options = computed(() => optionsOf(cameraOpen.value ? undefined : clip.value));
+export const takesShots = computed(
+  () => supports("shots") && source.value?.isImage === false && !options.value.painted,
+);
+export const editsShot = computed(() => takesShots.value && shotChosen.value);
+export const shotEntries = computed(() => (takesShots.value && clip.value!.shots) || []);
+export const shots = computed(() => (source.value ? listShots(source.value, shotEntries.value) : []));
+/** The shot at the playhead, and its own options. */
+export const shot = computed(() => shotAt(shots.value, frame.value) ?? shots.value.at(-1));
+export const shotEntry = computed(() => source.value && entryOf(shot.value, shotEntries.value, source.value));
+const shotOptions = computed<Options>(() => {
+  const video = { ...options.value, shots: null };
+  if (!shotEntry.value) return video;
+  const { at, cut, ...own } = withShotFaces(shotEntry.value, clip.value!, video);
+  const drawsFaces = resolved({ ...video, ...own }).faces === "anime";
+  return { ...video, ...own, ...(!drawsFaces && { character: null, keep_face: null }) };
+});
+/** The options that the controls show and change. */
+export const editedOptions = computed(() => (editsShot.value ? shotOptions.value : options.value));
 /** The options of the stage. The range and the size count, because they affect the sky and the light. */
-export const stageOptions = computed<Options>(() => ({ ...options.value, format: null, hdr: null }));
+export const stageOptions = computed<Options>(() => ({ ...shotOptions.value, format: null, hdr: null }));
 /** The options of thumbnails and presets. */
 export const previewOptions = computed<Options>(() => ({
-  ...stageOptions.value,
+  ...editedOptions.value,
+  shots: null,
+  format: null,
+  hdr: null,
   start: null,
   duration: null,
   size: null,
@@ -215,9 +241,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     isDefaultFormat = !one?.source?.transparent && (format === "mp4" || format === "png");
   const painted = one?.painted?.active || one?.painted?.keyframes?.transparent ? one.painted.images : null;
   const chosen = one?.painted?.active ? undefined : (styles.find(({ name }) => name === shared.style) ?? styles[0]);
-  const style = chosen?.name ?? "painted",
-    drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
-  const character = (drawsFaces && one?.character) || null;
+  const style = chosen?.name ?? "painted";
   const wanted: Options = {
     ...shared,
     painted,
@@ -229,11 +253,32 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     format: isDefaultFormat ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null,
     ...(isImage && { twos: null, quality: null }),
-    character: drawsCels({ ...shared, style }) ? character : withoutPaints(character),
-    keep_face: (drawsFaces && one?.keep_face) || null,
+    ...facesOf(one, { ...shared, style }),
     ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
   };
+  wanted.shots = (!painted && one?.shots?.map(entry => withShotFaces(entry, one, { ...wanted, style }))) || null;
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
+}
+
+/** A clip's choices for faces, as far as these options can draw them. */
+function facesOf(one: Clip | undefined, values: Options): Pick<Options, "character" | "keep_face"> {
+  const { character = null, keep_face = null } = (resolved(values).faces === "anime" && one) || {};
+  return { character: drawsCels(values) ? character : withoutPaints(character), keep_face };
+}
+
+/** A shot may draw faces where the rest of its video doesn't, or be unable to paint the video's characters. */
+function withShotFaces(entry: ShotOptions, one: Clip, video: Options): ShotOptions {
+  const values = { ...video, ...entry },
+    { character, keep_face } = facesOf(one, values);
+  if (resolved(values).faces !== "anime") return entry;
+  return {
+    // They are added to those of the video, which only an empty list removes.
+    ...(String(character) !== String(video.character) && {
+      character: video.character && !drawsCels(values) ? [] : character,
+    }),
+    ...(keep_face && !video.keep_face && { keep_face }),
+    ...entry,
+  };
 }
 
 export const inertOptions = (style: string): (keyof Options)[] =>
@@ -309,11 +354,11 @@ export function setOptions(changes: Partial<Settings>): void {
 /** What choosing a style changes. Its own values replace the user's, and those of the previous style go with that style. */
 export function styleChanges(style: string): Partial<Options> {
   const own = styleDefaults(style),
-    before = styleDefaults(options.value.style);
+    before = styleDefaults(editedOptions.value.style);
   const effects = (["sky", "glow", "faces", "twos"] as const).filter(name => own[name] !== NEUTRAL[name]);
   // What both styles have, as from the server's configuration, isn't their own.
   const isOwn = (name: keyof typeof NEUTRAL) => own[name] !== NEUTRAL[name] && own[name] !== before[name];
-  const amounts = AMOUNTS.filter(name => isOwn(name) || options.value[name] === before[name]);
+  const amounts = AMOUNTS.filter(name => isOwn(name) || editedOptions.value[name] === before[name]);
   return {
     style,
     ...(isOwn("only") && { only: null }),

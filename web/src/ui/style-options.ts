@@ -78,6 +78,35 @@ export const ENGINE_DEFAULTS = {
   captions: null,
 } as const;
 
+/** The options that a single shot can have. */
+export const SHOT_OPTIONS = [
+  "style",
+  "strength",
+  "ink",
+  "guard",
+  "like",
+  "consistency",
+  "inference_size",
+  "twos",
+  "sky",
+  "glow",
+  "faces",
+  "face_strength",
+  "only",
+  "sky_seed",
+  "sky_drift",
+  "sky_detect",
+  "line_width",
+  "layers",
+  "exposure",
+  "saturation",
+  "auto_exposure",
+  "captions",
+  "mask",
+  "keep_face",
+  "character",
+] as const;
+
 /** The ends of the sliders. */
 export const RANGES = {
   strength: [0, 1],

@@ -1,57 +1,81 @@
 /** The timeline: a filmstrip with the playhead, trim handles, and marks for cuts and painted keyframes. */
 import { signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { useLatest } from "./async.ts";
 import type { Source } from "./backend.ts";
 import { Button, focusSlider } from "./controls.tsx";
+import { entryOf, type Shot } from "./cuts.ts";
 import { type Key, parseTimecode, t, timecode } from "./i18n.ts";
 import { frameOf } from "./keyframe-edits.ts";
 import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
 import { canPlay, motion, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
 import { repairAt } from "./single-frame.tsx";
 import {
-  backend,
   clip,
+  editsShot,
   frame,
-  isBusy,
-  jobs,
   options,
   playing,
   rangeOf,
   setOptions,
+  shot,
+  shotChosen,
+  shotEntries,
+  shots,
   source,
   supports,
   trimTo,
   trip,
 } from "./state.ts";
-import { inBackground, Thumbnail } from "./thumbnail.tsx";
+import { Thumbnail } from "./thumbnail.tsx";
 
 const STRIP_HEIGHT_PX = 44,
   MOST_THUMBNAILS = 12;
-/** Seconds of video that one request searches for cuts, and that are searched in all: every frame has to be decoded. */
-const CUT_CHUNK_S = 5,
-  CUT_LIMIT_S = 600;
+/** Pixels that a cut needs on average to get a button. With less, the buttons would cover each other. */
+const CUT_BUTTON_PX = 24;
 /** Seconds of an excerpt. */
 const EXCERPT_S = 10;
 
 export const fullscreen = signal(false);
-/** By source: the cuts found so far, and up to which time. */
-const cuts = signal<Record<string, { times: number[]; until: number }>>({});
 
-function useCuts(of: Source): number[] {
-  const { times = [], until = 0 } = cuts.value[of.id] ?? {},
-    paused = jobs.value.some(isBusy) || motion.value !== null;
-  useLatest(
-    async signal => {
-      if (paused || !backend.cuts || until >= Math.min(CUT_LIMIT_S, (of.frames - 1) / of.rate)) return;
-      await inBackground(signal, async () => {}); // thumbnails first
-      const found = signal.aborted ? null : await backend.cuts(of, until, until + CUT_CHUNK_S).catch(() => null);
-      if (found) cuts.value = { ...cuts.value, [of.id]: { times: [...times, ...found], until: until + CUT_CHUNK_S } };
-    },
-    [of.id, until, paused],
-    until ? 0 : 500,
+const position = (index: number, { frames }: Source) => `${(100 * index) / frames}%`;
+const span = ({ first, end }: Shot, of: Source) => `left:${position(first, of)};width:${position(end - first, of)}`;
+
+/** The cuts, and the shots that have their own options. There can be hundreds, so it doesn't follow the playhead. */
+function ShotMarks({ of }: { of: Source }) {
+  const box = useRef<HTMLDivElement>(null),
+    width = useSignal(0);
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(() => (width.value = box.current!.clientWidth));
+    observer.observe(box.current!);
+    return () => observer.disconnect();
+  }, []);
+  const cuts = shots.value.slice(1).map(({ first }) => first),
+    edited = shots.value.filter(one => entryOf(one, shotEntries.value, of));
+  // Page Up and Page Down reach these buttons.
+  const button = (kind: "mark_cut" | "mark_shot", index: number, style: string) => (
+    <Button
+      class={`mark ${kind}`}
+      style={style}
+      tabIndex={-1}
+      label={t(kind, { time: timecode(index, of.rate) })}
+      onClick={() => {
+        seek(index);
+        if (kind === "mark_shot") shotChosen.value = true;
+      }}
+    />
   );
-  return times;
+  return (
+    <div class="shot-marks" ref={box}>
+      {cuts.map(index =>
+        cuts.length * CUT_BUTTON_PX > width.value ? (
+          <i class="tick" style={`left:${position(index, of)}`} />
+        ) : (
+          button("mark_cut", index, `left:${position(index, of)}`)
+        ),
+      )}
+      {edited.map(one => button("mark_shot", one.first, span(one, of)))}
+    </div>
+  );
 }
 
 function Filmstrip({ of }: { of: Source }) {
@@ -84,12 +108,10 @@ export function Timeline({ of }: { of: Source }) {
     movable = paintings.filter(isMovable);
   const unbound = paintings.some(({ time }) => time === null) ? (keyframes?.times ?? []) : []; // of a job that left their frames to the back end
   const kinds: [Key, number[]][] = [
-    ["mark_cut", useCuts(of)],
     ["mark_keyframe", unbound],
     ["mark_next", keyframes?.next != null ? [keyframes.next] : []],
   ];
   const marks = kinds.flatMap(([kind, times]) => times.map(time => ({ kind, index: Math.round(time * rate) })));
-  const position = (index: number) => `${(100 * index) / frames}%`;
 
   function scrub(event: PointerEvent & { currentTarget: HTMLElement }) {
     if (event.type === "pointerdown") event.currentTarget.setPointerCapture(event.pointerId);
@@ -98,8 +120,12 @@ export function Timeline({ of }: { of: Source }) {
       seek(Math.floor(((event.clientX - left) / width) * frames));
   }
   function jump(event: KeyboardEvent) {
-    const stops = [...marks.map(({ index }) => index), ...movable.map(one => frameOf(one)!)],
-      now = frame.value;
+    const stops = [
+      ...shots.value.slice(1).map(one => one.first),
+      ...marks.map(({ index }) => index),
+      ...movable.map(one => frameOf(one)!),
+    ];
+    const now = frame.value;
     if (!stops.length || !["PageUp", "PageDown"].includes(event.key)) return;
     event.preventDefault();
     seek(
@@ -128,15 +154,19 @@ export function Timeline({ of }: { of: Source }) {
   return (
     <div
       class="timeline"
-      style={`--first:${position(first)};--end:${position(end)};--at:${position(frame.value + 0.5)}`}
+      style={`--first:${position(first, of)};--end:${position(end, of)};--at:${position(frame.value + 0.5, of)}`}
       onDragOver={event => receiveCard(event, of)}
       onDrop={event => receiveCard(event, of)}
     >
       <div class="track" onPointerDown={scrub} onPointerMove={scrub} onClick={focusSlider}>
         <Filmstrip key={of.id} of={of} />
         {motion.value && (
-          <i class="rendered" style={`left:${position(motion.value.first)};width:${position(motion.value.count)}`} />
+          <i
+            class="rendered"
+            style={`left:${position(motion.value.first, of)};width:${position(motion.value.count, of)}`}
+          />
         )}
+        {editsShot.value && <i class="chosen-shot" style={span(shot.value!, of)} />}
         <input
           type="range"
           max={frames - 1}
@@ -154,12 +184,11 @@ export function Timeline({ of }: { of: Source }) {
           {handle("trim_end", end)}
         </>
       )}
+      <ShotMarks of={of} />
       {marks.map(({ kind, index }) => (
-        // a video can have hundreds of cuts: Page Up and Page Down reach them
         <Button
           class={`mark ${kind}`}
-          style={`left:${position(kind === "mark_cut" ? index : index + 0.5)}`}
-          tabIndex={kind === "mark_cut" ? -1 : 0}
+          style={`left:${position(index + 0.5, of)}`}
           label={t(kind, { time: timecode(index, rate) })}
           onClick={() => (kind === "mark_next" ? repairAt : seek)(index)}
         />

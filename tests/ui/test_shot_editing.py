@@ -1,0 +1,124 @@
+"""Options for single shots, in the page."""
+
+import json
+
+import pytest
+from pages import bring, first, needs_browser, options_sheet, paint, shot, sync_api, violations
+from servers import h264_clip
+from test_editing import jobs
+from test_editing import page as page
+from test_front_end import LOCALES
+
+pytestmark = [pytest.mark.slow, needs_browser]
+expect = sync_api.expect
+
+
+@pytest.fixture
+def clip(tmp_path, monkeypatch):
+    """Three shots of half a second."""
+    monkeypatch.setattr("scenivid.ui.sources._search_cuts", lambda *_: [0.5, 1.0])
+    return h264_clip(tmp_path / "a.mp4", frames=36)
+
+
+def click_timeline(page, fraction):
+    box = page.locator(".track").bounding_box()
+    page.mouse.click(box["x"] + fraction * box["width"], box["y"] + box["height"] / 2)
+
+
+def expect_preview(page, **options):
+    def matches(request):
+        body = request.post_data_json if request.url.endswith("/api/stills") else {}
+        return options.items() <= body.items() and not body.get("thumbnail")
+
+    return page.expect_request(matches)
+
+
+def test_a_shot_gets_its_own_options_which_survive_a_reload_until_one_click_resets_them(page, clip):
+    bring(page, clip)
+    click_timeline(page, 0.5)
+    page.get_by_role("radio", name="This shot").check()
+    page.get_by_role("radio", name="scene", exact=True).check()
+    with options_sheet(page):
+        with expect_preview(page, style="scene", exposure=0.5, shots=None):
+            page.get_by_label("Brightness", exact=True).fill("0.5")
+        expect(page.get_by_role("group", name="Quality")).to_have_count(0)
+        assert violations(page) == []
+    shot(page, f"shot-{page.viewport_size['width']}")
+    with expect_preview(page, style="anime", exposure=None):
+        page.get_by_role("button", name="Next shot").click()
+    expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
+    page.reload()
+    paint(page)
+    settings = jobs(page)[0]["settings"]
+    assert (settings["style"], settings["exposure"]) == ("anime", None)
+    assert settings["shots"] == [{"at": 0.75, "style": "scene", "exposure": 0.5}]
+    page.get_by_role("button", name="The shot at 0:00.50 has its own options").click()
+    page.get_by_role("button", name="Reset this shot").click()
+    expect(page.locator(".mark_shot")).to_have_count(0)
+    page.locator(".results .poster").click()  # a job brings its shots back
+    expect(page.locator(".mark_shot")).to_have_count(1)
+
+
+def test_a_shot_can_undo_an_option_of_the_video_and_loses_its_mark_when_they_agree(visit, clip):
+    page = visit()
+    bring(page, clip)
+    page.get_by_role("radio", name="People").check()
+    page.get_by_role("radio", name="Dusk", exact=True).check()
+    page.get_by_role("radio", name="All shots").press("ArrowRight")
+    page.get_by_role("radio", name="All", exact=True).check()
+    page.get_by_role("radio", name="Auto", exact=True).check()  # the style's own sky
+    with expect_preview(page, only="all"):
+        page.get_by_label("Frame", exact=True).fill("3")
+    with page.expect_request("**/api/previews") as sent:
+        page.get_by_role("button", name="Play").click()
+    assert sent.value.post_data_json["duration"] == 0.5
+    paint(page)
+    assert jobs(page)[0]["settings"]["shots"] == [{"at": 0.25, "only": "all", "sky": "auto"}]
+    page.get_by_label("Frame", exact=True).fill("3")
+    page.get_by_role("radio", name="People").check()
+    page.get_by_role("radio", name="Dusk", exact=True).check()
+    expect(page.locator(".mark_shot")).to_have_count(0)
+
+
+def test_200_shots_can_be_stepped_through_before_all_are_found_in_every_language(page, clip):
+    held = []
+
+    def stretch(route):
+        route.fulfill(json=route.fetch().json() | {"frames": 14400, "duration": 600})
+
+    def search(route):
+        start, end = (int(part.partition("=")[2]) for part in route.request.url.split("&")[1:])
+        if start == 300 and not held:
+            return held.append(route)
+        return route.fulfill(json={"cuts": [time for time in range(3, 600, 3) if start < time <= end]})
+
+    def first_frame(route):
+        route.continue_(post_data=json.dumps(route.request.post_data_json | {"at": 0}))
+
+    bring(page, clip)
+    page.route("**/api/sources?*", stretch)
+    page.route("**/api/cuts?*", search)
+    page.route("**/api/stills", first_frame)
+    page.reload()
+    page.get_by_role("radio", name="This shot").check()
+    page.get_by_label("Frame", exact=True).fill(str(24 * 301))
+    expect(page.get_by_role("radio", name="gouache")).to_be_disabled()  # the shot's ends aren't known
+    search(first(page, held))
+    page.get_by_role("radio", name="gouache").check()
+    page.get_by_role("button", name="Previous shot").click()
+    page.get_by_role("radio", name="scene", exact=True).check()
+    expect(page.locator(".shot-switch [role=status]")).to_have_text("Shot 100")
+    expect(page.locator(".tick")).to_have_count(199)
+    expect(page.locator(".timeline button")).to_have_count(2)
+    for language, texts in LOCALES.items():
+        page.locator("header select").select_option(language)
+        for control in page.locator(".shot-switch :is(button, label), #start").all():
+            expect(control).to_be_in_viewport(ratio=1)
+        expect(page.get_by_role("radio", name=texts["shot_this"])).to_be_checked()
+        shot(page, f"shots-{language}-{page.viewport_size['width']}")
+    assert violations(page) == []
+    page.locator("header select").select_option("en")
+    page.get_by_role("radio", name="All shots").check()
+    page.get_by_role("button", name="Reset all shots: 2").press("Enter")
+    expect(page.locator(".mark_shot")).to_have_count(0)
+    expect(page.get_by_role("radio", name="All shots")).to_be_focused()

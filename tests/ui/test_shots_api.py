@@ -1,0 +1,120 @@
+"""The field `shots` of the HTTP API, and the reuse of an earlier result."""
+
+import tomllib
+from pathlib import Path
+
+import av
+import httpx2
+import numpy as np
+import pytest
+from fake_children import make_service, wait_until
+from PIL import Image
+from servers import h264_clip, wait_for
+from test_cast import client as client
+from test_cast import upload
+
+
+@pytest.fixture
+def source(client, tmp_path):
+    return upload(client, h264_clip(tmp_path / "a.mp4", frames=24))
+
+
+def render(client, source, wait=wait_until, **options):
+    answer = client.post("/api/jobs", json={"source": source, "style": "cel", **options})
+    assert answer.status_code == 201, answer.text
+    address = f"/api/jobs/{answer.json()['id']}"
+    wait(lambda: client.get(address).json()["state"] in ("done", "failed"))
+    return client.get(address).json()
+
+
+def test_a_job_reads_its_shots_from_a_file_with_the_paths_of_their_uploads(
+    client, source, children, tmp_path
+):
+    Image.new("L", (8, 8), 255).save(tmp_path / "matte.png")
+    mask = upload(client, tmp_path / "matte.png")
+    shots = [
+        {"at": "2f", "style": "ink", "line-width": 2, "mask": mask},
+        {"at": 0.5, "cut": True, "like": None},
+    ]
+    job = render(client, source, shots=shots)
+    (arguments,) = children.begun
+    first, second = tomllib.loads(Path(arguments[arguments.index("--shots") + 1]).read_text())["shot"]
+    assert Path(first.pop("mask")).read_bytes() == (tmp_path / "matte.png").read_bytes()
+    assert first == {"at": "2f", "style": "ink", "line-width": 2}
+    assert second == {"at": 0.5, "cut": True, "like": "none"}
+    assert "--shots shots.toml" in job["command"] and str(tmp_path) not in str(job)
+    shown = client.post("/api/command", json={"source": source, "shots": shots}).json()["shots"]
+    assert tomllib.loads(shown)["shot"][0]["mask"] == "matte.png"
+    assert client.delete(f"/api/uploads/{mask.removeprefix('upload:')}").status_code == 422  # it is in use
+
+
+@pytest.mark.parametrize(
+    ("entry", "message"),
+    [
+        ({"exposur": 1}, "did you mean exposure?"),
+        ({"size": "720p"}, "applies to the whole file"),
+        ({"strength": 2}, "strength must be"),
+        ({"style": "nothing"}, "no style 'nothing'"),
+        ({"at": 1.5}, "beyond the end"),
+        ({"at": "0:02"}, "beyond the end"),
+    ],
+)
+def test_an_invalid_entry_is_refused_with_its_place(client, source, entry, message):
+    answer = client.post("/api/jobs", json={"source": source, "shots": [{"at": 0}, {"at": 0.5} | entry]})
+    assert answer.status_code == 422 and answer.json()["error"].startswith("shots: entry 2 (at ")
+    assert message in answer.json()["error"] and client.get("/api/jobs").json() == []
+
+
+@pytest.mark.parametrize("key", ["style", "sky", "mask", "like", "style-image", "style_predictor", None])
+def test_shots_can_name_no_file_of_the_server(client, source, tmp_path, key):
+    def error(path):
+        shots = [{"at": 0, key: str(path)}] if key else str(path)
+        answer = client.post("/api/jobs", json={"source": source, "shots": shots})
+        assert answer.status_code == 422
+        return answer.json()["error"].replace(path.name, "")
+
+    (tmp_path / "private.toml").write_text('base = "cel"')
+    assert error(tmp_path / "private.toml") == error(tmp_path / "missing.toml")
+
+
+def test_a_preview_refuses_shots_instead_of_ignoring_them(client, source):
+    answer = client.post("/api/stills", json={"source": source, "shots": [{"at": 0, "style": "ink"}]})
+    assert answer.status_code == 422 and "only a job takes shots" in answer.json()["error"]
+
+
+def test_only_a_result_with_the_same_options_for_the_whole_file_is_reused(client, source, children):
+    shots = [{"at": 0, "exposure": 1}]
+    for options in {}, {"style": "ink"}, {"shots": shots, "start": 0.5}, {"shots": shots}, {}:
+        render(client, source, **options)
+    assert ["--update" in arguments for arguments in children.begun] == [False, False, False, True, True]
+
+
+def test_the_next_server_does_not_take_the_copy_for_the_result(client, source, children, service, tmp_path):
+    render(client, source)
+    children.go.clear()
+    client.post("/api/jobs", json={"source": source, "style": "cel", "shots": [{"at": 0, "exposure": 1}]})
+    children.wait_for(2)
+    service.queue.close()
+    (user,) = service.storage.users()
+    assert [job.state for job in make_service(tmp_path, children).queue.all(user)] == ["queued", "done"]
+
+
+@pytest.mark.slow
+def test_a_changed_shot_is_rendered_and_the_rest_is_copied_from_a_result_that_stays(server, tmp_path):
+    def frames(job):
+        (path := tmp_path / "result.mkv").write_bytes(client.get(job["result"]).content)
+        with av.open(str(path)) as file:
+            return np.array([frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)])
+
+    video = h264_clip(tmp_path / "a.mp4", frames=12, black=6)
+    headers = {"Authorization": f"Bearer {'shots' * 4}"}
+    with httpx2.Client(base_url=server.address, headers=headers, trust_env=False, timeout=None) as client:
+        source = upload(client, video)
+        first = render(client, source, wait_for, format="mkv-ffv1")
+        before = frames(first)
+        second = render(client, source, wait_for, format="mkv-ffv1", shots=[{"at": "8f", "exposure": -1}])
+        after = frames(second)
+        assert second["frames_copied"] == 6 and np.array_equal(frames(first), before)
+        assert np.array_equal(after[:6], before[:6]) and after[6:].mean() < before[6:].mean() - 10
+        twice = render(client, source, wait_for, shots=[{"at": at, "exposure": 1} for at in ("7f", "8f")])
+        assert twice["error"].startswith("shots.toml: entry 2 (at 8f)")

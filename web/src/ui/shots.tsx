@@ -1,0 +1,153 @@
+/** Options for single shots: the switch between all shots and one, the changes to that one, and the search for cuts. */
+import { batch } from "@preact/signals";
+import { useLatest } from "./async.ts";
+import type { Options, ShotOptions, Source } from "./backend.ts";
+import { Button, Choice } from "./controls.tsx";
+import { addCuts, CHUNK_S, chunkOf, entryOf, frameAt, shotAt } from "./cuts.ts";
+import { t } from "./i18n.ts";
+import { motion, seek } from "./playback.ts";
+import {
+  backend,
+  editsShot,
+  frame,
+  isBusy,
+  jobs,
+  lastChanged,
+  options,
+  rangeOf,
+  resolved,
+  revision,
+  setOptions,
+  type Settings,
+  shot,
+  shotChosen,
+  shotEntries,
+  shotEntry,
+  shots,
+  source,
+  styleDefaults,
+  takesShots,
+  trimTo,
+} from "./state.ts";
+import { SHOT_OPTIONS } from "./style-options.ts";
+import { inBackground } from "./thumbnail.tsx";
+
+/** Seconds from the start that are searched for cuts even if no shot needs them. */
+const SEARCH_LIMIT_S = 600;
+
+/** The chunk that is nearest to a frame, of those that its shot still needs. */
+function nextChunk(index: number, of: Source): number | undefined {
+  const distance = (chunk: number) => Math.abs(chunk - chunkOf(index, of));
+  return shotAt(shots.value, index)?.unsearched.toSorted((one, other) => distance(one) - distance(other))[0];
+}
+
+/** Finds the shot at the playhead if it may have options, then the others that have some, and then all, while nothing renders. */
+export function CutSearch({ of }: { of: Source }) {
+  const edited = shotEntries.value.map(entry => frameAt(entry, of));
+  const urgent = editsShot.value || edited.length ? nextChunk(frame.value, of) : undefined;
+  const isIdle = !jobs.value.some(isBusy) && !motion.value;
+  const remaining = shots.value.flatMap(one => one.unsearched).find(chunk => chunk * CHUNK_S < SEARCH_LIMIT_S);
+  const chunk =
+    urgent ??
+    edited.map(index => nextChunk(index, of)).find(one => one !== undefined) ??
+    (isIdle ? remaining : undefined);
+  useLatest(
+    async signal => {
+      if (chunk === undefined) return;
+      const search = async () => addCuts(of, chunk, await backend.cuts!(of, chunk * CHUNK_S, (chunk + 1) * CHUNK_S));
+      if (urgent !== undefined) return search();
+      await inBackground(signal, async () => {}); // thumbnails first
+      if (!signal.aborted) await search().catch(() => {});
+    },
+    [of.id, chunk, urgent, revision.value],
+    chunk === 0 && urgent === undefined ? 500 : 0,
+  );
+  return null;
+}
+
+function setEntries(entries: ShotOptions[]): void {
+  setOptions({ shots: entries.length ? entries.toSorted((one, other) => one.at - other.at) : null });
+}
+
+const otherEntries = () => shotEntries.value.filter(entry => entry !== shotEntry.value);
+
+/** Changes the options of the shot at the playhead if the user has chosen it, and else those of all shots. */
+export function setLook(changes: Partial<Settings>): void {
+  if (!editsShot.value) return setOptions(changes);
+  const { first, end } = shot.value!,
+    middle = Number(((first + end) / 2 / source.value!.rate).toFixed(4));
+  const { at = middle, cut, ...before } = shotEntry.value ?? {};
+  const wanted: Partial<Options> = { ...before, ...changes };
+  const style = wanted.style ?? options.value.style;
+  // An entry can't leave an option to the style if the video sets it, so it names the style's value.
+  const own: Partial<Options> = styleDefaults(style),
+    inherited: Partial<Options> = { ...resolved({ ...options.value, style }), style: options.value.style };
+  const differences = SHOT_OPTIONS.filter(name => name in wanted)
+    .map(name => [name, wanted[name] ?? own[name] ?? null] as const)
+    .filter(([name, value]) => value !== (inherited[name] ?? null));
+  const entry = { at, ...(cut && { cut }), ...Object.fromEntries(differences) };
+  batch(() => {
+    setEntries(differences.length || cut ? [...otherEntries(), entry] : otherEntries());
+    lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
+  });
+}
+
+/** A motion preview has one set of options, so its range ends where the options of the playhead do. */
+export function untilOptionsChange(values: Options, of: Source): Options {
+  const [first, end] = rangeOf(values, of),
+    next = shots.value.find(one => one.first > frame.value && entryOf(one, shotEntries.value, of) !== shotEntry.value);
+  return next && next.first < end ? { ...values, ...trimTo(first, next.first, of) } : values;
+}
+
+export const isFindingShot = () => editsShot.value && shot.value!.unsearched.length > 0;
+
+/** A shot's number is known once all earlier ones are. */
+export function shotName(): string {
+  const { number } = shot.value!;
+  if (isFindingShot()) return t("shot_finding");
+  return shots.value.slice(0, number).some(one => one.unsearched.length) ? t("shot_this") : t("shot_n", { n: number });
+}
+
+export function ShotSwitch() {
+  const count = shotEntries.value.length,
+    current = shot.value!;
+  if (!takesShots.value || (shots.value.length < 2 && !count && !editsShot.value)) return null;
+  const step = (icon: "previous" | "next", index: number) => (
+    <Button
+      icon={icon}
+      label={t(`shot_${icon}`)}
+      onClick={() => seek(shotAt(shots.value, index)?.first ?? current.first)}
+    />
+  );
+  function reset(entries: ShotOptions[]) {
+    document.querySelector<HTMLElement>(".shot-switch :checked")!.focus(); // the button can't keep it
+    setEntries(entries);
+  }
+  return (
+    <div class="shot-switch row" role="group" aria-label={t("shots")}>
+      <Choice name="scope" checked={!editsShot.value} onChange={() => (shotChosen.value = false)}>
+        {t("shot_all")}
+      </Choice>
+      <Choice name="scope" checked={editsShot.value} onChange={() => (shotChosen.value = true)}>
+        {t("shot_this")}
+      </Choice>
+      {editsShot.value ? (
+        <>
+          <span class="steps">
+            {step("previous", current.first - 1)}
+            <span class="quiet" role="status">
+              {shotName()}
+            </span>
+            {step("next", current.end)}
+          </span>
+          {/* It is always there, so that the first change doesn't move the slider that makes it. */}
+          <Button disabled={!shotEntry.value} onClick={() => reset(otherEntries())}>
+            {t("shot_reset")}
+          </Button>
+        </>
+      ) : (
+        count > 0 && <Button onClick={() => reset([])}>{t("shots_reset", { n: count })}</Button>
+      )}
+    </div>
+  );
+}
