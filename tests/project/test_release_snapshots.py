@@ -55,8 +55,7 @@ def test_a_stopped_run_continues(release, caplog):
 
 
 def test_a_keyframe_cache_renders_its_video(release):
-    manifests = (path for path in Path("home").rglob("*.json") if "renders" not in path.parts)
-    (index,) = (manifest.with_suffix(".npz") for manifest in manifests)
+    (index,) = (manifest.with_suffix(".npz") for manifest in Path("home").rglob("*.json"))
     scenivid.stylize("in.mp4", "again.mp4", style=index, carried=index)
     assert psnr("again.mp4", "painted.mp4") > 35
 
