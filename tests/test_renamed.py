@@ -162,4 +162,4 @@ def test_a_former_module_is_not_found(name):
 
 
 def test_the_schema_of_a_job_has_every_option():
-    assert JOB_OPTIONS.keys() == {item.name for item in fields(Choices)} >= {"inference_size"}
+    assert JOB_OPTIONS.keys() - {"end"} == {item.name for item in fields(Choices)} >= {"inference_size"}

@@ -30,7 +30,7 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 _EXTRA_OPTIONS = {
-    "Style": "character keep-face shots painted propagation",
+    "Style": "character one-cast keep-face shots painted propagation",
     "Deflickering": "",
     "Time and size": "rate loop size",
     "Input": "as",

@@ -103,6 +103,7 @@ class Choices(_StyleOptions):
     order: str = StylizeSettings.order
     shots: Entries | None = None
     """The entries of `--shots`. Their options are limited like the job's own."""
+    outside: str | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -286,7 +287,7 @@ class Choices(_StyleOptions):
         arguments = replace(self, format=None, hdr="sdr", shots=None).arguments(False, files=files)
         settings = resolve_settings([*arguments, "--device", device, "--", str(source), str(output)])
         settings = settings if source is _VIDEO else resolve_times(source, settings)
-        return replace(settings, style=self.over or self.style)
+        return replace(settings, style=self.over or self.style, outside="keep")
 
     def settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO

@@ -72,7 +72,9 @@ class SourceFile:
 
     def with_format(self, choices: Choices) -> Choices:
         """Return `choices` with a format that keeps the transparency, unless they name one."""
-        if choices.format is not None or not self.transparent:
+        if choices.format is not None or not (
+            self.transparent or (choices.outside == "transparent" and not self.still)
+        ):
             return choices
         return replace(choices, format="mov-prores" if self.hdr and choices.hdr == "keep" else "webm")
 

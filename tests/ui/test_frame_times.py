@@ -42,3 +42,9 @@ def test_a_still_and_an_exported_frame_show_their_frame(client, source):
 def test_an_impossible_time_is_refused(client, source, options, message):
     response = client.post("/api/jobs", json={"source": source, **options})
     assert response.is_client_error and message in response.text
+
+
+def test_a_job_that_cuts_out_gets_a_format_with_alpha(client, source):
+    body = {"source": source, "style": "cel", "only": "people", "outside": "transparent"}
+    command = client.post("/api/command", json=body).json()["command"]
+    assert "--outside transparent" in command and ".webm" in command
