@@ -40,6 +40,7 @@ VALUES = {
     "log-file": "log.txt",
     "start": 0.1,
     "duration": 0.2,
+    "end": 0.2,
     "codec": "hevc",
 }
 """A value for each key whose type suggests none."""
