@@ -27,8 +27,9 @@ UNCHANGED = FRAMES - CHANGED
 
 
 @pytest.fixture(autouse=True)
-def _short_segments(monkeypatch, own_home):
-    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 1))
+def _short_segments_and_own_records(monkeypatch, tmp_path):
+    monkeypatch.setattr(record, "state_dir", lambda: tmp_path / "home")
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(12, 1))
 
 
 @pytest.fixture
@@ -60,7 +61,8 @@ def read_audio(path):
     ("name", "options"),
     [
         ("out.mp4", {}),
-        ("out.mp4", {"codec": "hevc", "size": "288x192"}),  # x265 encodes tinier frames otherwise each time
+        # x265 encodes smaller frames differently each time.
+        pytest.param("out.mp4", {"codec": "hevc", "size": "288x192"}, marks=pytest.mark.slow),
         ("out.mp4", {"codec": "av1"}),
         ("out.mkv", {}),
         ("out.mkv", {"codec": "ffv1"}),
