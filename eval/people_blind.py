@@ -109,7 +109,7 @@ def draw_stills(
             head = max(search_frame(models, to_canvas(frames[0]), 0), key=lambda one: one.unit, default=None)
             side = min(*size, _STILL_UNITS * head.unit if head else np.inf)
             corner = np.clip((head.centre if head else size / 2) - side * np.array(_HEAD_AT), 0, size - side)
-            box = (0, 0, *size) if is_whole else (*corner, *corner + side)
+            box = None if is_whole else (*corner, *corner + side)
             yield (
                 f"{title}@{number}",
                 {name: Image.fromarray(frame).crop(box) for name, frame in zip(videos, frames, strict=True)},

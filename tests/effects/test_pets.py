@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 import pytest
 
+from scenivid.anime.pets.eyes import EyeLook
 from scenivid.effects.layers import LayerContext, create_layers
 from scenivid.effects.pets import Pets
 from scenivid.effects.scene import Scene
@@ -31,6 +32,7 @@ FUR = (0.85, 0.7, 0.5)
 GREEN = (0.3, 0.6, 0.3)
 BLUE = (0.5, 0.68, 0.85)
 NOSE = (0.6, 0.2, 0.35)
+REFLECTED = ((0.42, 0.24, 0.14), 0.2), ((0.58, 0.58, 0.6), 1.0)
 EYES = np.array([(85, 70), (155, 70)])
 EYE_RADII = (15, 11)
 FINE = 4
@@ -192,6 +194,12 @@ def test_a_spot_that_appears_on_a_known_face_is_no_eye_however_sure_the_model_is
     rgb = cv2.ellipse(last.source.read(), (120, 25), EYE_RADII, 0, 0, 360, BLUE, cv2.FILLED)
     frames = render([scenes[0], *(replace(one, source=canvas(rgb)) for one in scenes[1:])])
     assert painted(left_eye(frames[-1])).any() and not painted(frames[-1][:42, 100:140]).any()
+
+
+def test_a_window_that_one_dark_eye_reflects_does_not_make_it_grey():
+    dark, reflecting = (EyeLook(np.array(iris), np.zeros(2), 0.4, clarity) for iris, clarity in REFLECTED)
+    for look in dark.paired_with(reflecting), reflecting.paired_with(dark):
+        assert look.iris == pytest.approx(dark.iris)
 
 
 def test_a_sleeping_pet_gets_no_eyes():

@@ -30,8 +30,9 @@ WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
 _ON_GREY = 0.45
 """The share of a shadow's tint that a grey cel gets, which would otherwise look dyed. White gets all."""
-_WHITE_SHADE = Tint(blue=0.046, red=-0.011)
-"""The hue of the shade on white clothes. It replaces the filmed one, which grass and skin have stained."""
+_WHITE_SHADE = Tint(blue=0.02, red=-0.005)
+"""The hue of the shade on white clothes. It replaces the filmed one, which grass and skin have stained.
+It is faint, because light grey clothes can be taken for white ones."""
 _SHADE = Tint(blue=0.07, red=-0.03)
 """The darker parts of the background."""
 _GREEN_SHADE = Tint(blue=0.1, red=-0.08)

@@ -45,6 +45,9 @@ _SHOWS_HUE = (0.2, 0.42)
 """The luma from which a filmed hue is more than noise or a reflection. Amber and green count sooner."""
 _SHOWS_PUPIL = (0.04, 0.1)
 """The difference in luma from which a pupil can be told from its iris."""
+_LIGHTER = (0.08, 0.2)
+_REFLECTING = (0.74, 0.66)
+"""An iris that is this much lighter than the other, but no lighter than this, only reflects a window."""
 _OPEN = (0.35, 0.5)
 """Height divided by width, from which an eye has a catchlight."""
 
@@ -74,7 +77,11 @@ class EyeLook:
     def paired_with(self, other: EyeLook) -> EyeLook:
         """The look beside the head's other eye. Unequal pupils, or a squint, would look ill."""
         share = (other.clarity + 0.01) / (self.clarity + other.clarity + 0.02)
-        iris = lerp(self.iris, other.iris, share * (1 - self.clarity))  # two clear irises may differ
+        luma = colour_luma(self.iris)
+        lighter = ramp(luma - colour_luma(other.iris), *_LIGHTER)
+        darker = ramp(colour_luma(other.iris) - luma, *_LIGHTER)
+        unclear = share * (1 - self.clarity) * (1 - darker)  # two clear irises may differ
+        iris = lerp(self.iris, other.iris, max(unclear, lighter * ramp(luma, *_REFLECTING)))
         return replace(self.blend(other, share, 0.7 * share), iris=iris)
 
 

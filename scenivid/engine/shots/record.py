@@ -169,8 +169,9 @@ def _describe_run(source: Path, output: Path, fingerprint: Fingerprint) -> dict[
     is_small = source.is_file() and source.stat().st_size <= _MAX_HASHED_SOURCE
     is_hashed = is_small and stat_digest(source) == fingerprint.state  # it may have changed during the run
     whole_file = OPTIONS.keys() - {*LOOK_OPTIONS, "audio"}
+    versions = [one.version for one in metadata.distributions(name="scenivid")]  # a mere checkout has none
     return {
-        "version": [metadata.version("scenivid"), DRAWING_VERSION, av.__version__],
+        "version": [*versions[:1], DRAWING_VERSION, av.__version__],
         "source": file_digest(source) if is_hashed else digest_json(fingerprint.state),
         "format": digest_json(output.name if is_numbered(output) else output.suffix.lower()),
         "options": {name: digest_json(fingerprint.settings.get(name)) for name in whole_file},

@@ -141,7 +141,7 @@ def test_the_shade_of_a_white_dress_is_one_cool_tone():
     olive, brown = np.s_[40:128, 100:140], np.s_[128:216, 100:140]
     drawn = render((LEFT, 0.93), (olive, OLIVE_SHADE), (brown, (0.52, 0.48, 0.45)))
     first, second, lit = (median(drawn, area) for area in (olive, brown, LEFT))
-    assert np.linalg.norm(first - second) < 4 and first[2] < -6
+    assert np.linalg.norm(first - second) < 4 and -6 < first[2] < -4
     assert 65 < first[0] < lit[0] - 12
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from dataclasses import replace
+from types import SimpleNamespace
 
 import av
 import numpy as np
@@ -136,7 +137,7 @@ def test_everything_is_rendered_with_the_reason(video, output, change, monkeypat
     if change == "source":
         make_video(video, shots=5)
     elif change == "version":
-        monkeypatch.setattr(record.metadata, "version", lambda name: "99")
+        monkeypatch.setattr(record.metadata, "distributions", lambda name: [SimpleNamespace(version="99")])
     elif change == "output":
         content = bytearray(output.read_bytes())
         content[-500] ^= 1
