@@ -195,6 +195,7 @@ def test_the_simulation_fails_on_mixed_devices(cuda: SimulatedCuda) -> None:
 
 @pytest.mark.parametrize("settings", [SETTINGS, replace(SETTINGS, layers="on", glow=0.5)])
 def test_flat_colours_stay_on_the_device(cuda: SimulatedCuda, settings: StylizeSettings) -> None:
+    settings = replace(settings, precision="fp32")  # or the CPU's parser would compute in bf16
     model = Flickering()
     model.card = replace(model.card, flats=1.0)
     expected = _run(settings, _clips(2), "cpu", model).astype(int)

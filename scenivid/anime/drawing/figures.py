@@ -36,8 +36,10 @@ _KEY_GAIN = 1.3
 """Relative gain of the darkest tones that a full key light reaches. It falls to 0 at white."""
 _IN_THE_DARK = 0.5
 """The share of it that a person gets before a dark background, where black clothes would look faded."""
+_ON_NEAR = 0.65
 _ON_DISTANT = 1.5
-"""The factor on it for distant people, whose outlines darken them."""
+"""The factors on it for near people, whose grain it would show, and for distant ones, whose outlines darken
+them."""
 _UNPAINTED_SKIN = 0.3
 """The luma up to which skin without a paint is raised, which is that of a dark brown paint."""
 _WHITE_SHADE = 0.78
@@ -170,7 +172,7 @@ class FigureCurve:
         white = strength * ramp(light.gain, *_SUNNY) * figures.white * cloth
         warm = figures.people * hue.warmth * ramp(hue.red, *_DYED) * ramp(hue.blue, *_PURPLISH)
         skin = maximum(warm * figures.distant * ramp(luma, *_MURKY), layers.skin)
-        key = strength * figures.key * lerp(1, _ON_DISTANT, figures.distant * figures.people)
+        key = strength * figures.key * lerp(1, lerp(_ON_NEAR, _ON_DISTANT, figures.distant), figures.people)
         return cls(
             key=key * ramp(layers.cel - layers.hair, *_SURE) * (1 - white),
             white=white,

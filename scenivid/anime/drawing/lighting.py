@@ -132,7 +132,7 @@ _BLUISH = (0.015, 0.06)
 _PINKISH = (0.035, 0.0)
 _GRADED = (0.1, 0.3)
 """Blue hue, red hue and luma over which `_BLUE_CAST` begins. The grade leaves black nearly alone."""
-_TEAL = (0.0, 0.02)
+_TEAL = (0.025, 0.06)
 """`Hue.teal` over which a colour gets no blue, which would turn a green table into sky."""
 _LEAFY = (0.08, 0.02)
 """The same over which a green may be foliage, rather than paint."""

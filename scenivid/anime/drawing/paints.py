@@ -66,7 +66,7 @@ _SKIN = _Material(
     paler=(1.1, 1.4),
 )
 _HAIR = _Material(
-    same_paint=(0.8, 1.35),
+    same_paint=(0.55, 1.35),
     shadow=(0.45, 0.75),
     merged=0.8,
     sheen=0.9,
