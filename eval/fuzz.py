@@ -125,7 +125,8 @@ def run_case(sample: Case, folder: Path, patience: float) -> Outcome:
         status, log_text = _in_a_child(arguments, folder.with_name(folder.name + ".said"), patience, folder)
         seconds = time.monotonic() - began
         left = set(folder.rglob("*")) - before - {output}
-        left -= {path for path in left if "models" in path.relative_to(folder).parts and status == 0}
+        if status == 0:  # an installed style, or the record for `--update`
+            left -= {path for path in left if {"models", "renders"} & {*path.relative_to(folder).parts}}
         left -= {folder / "models"}
         finding = _classify(sample, status, log_text, left, output)
         return Outcome(finding, status, log_text, seconds)

@@ -1,4 +1,5 @@
 # The public API. lazy-loader reads this list at run time, and `as` exports a name to type checkers.
+from .batch.job_spec import BatchInputs as BatchInputs
 from .batch.job_spec import Job as Job
 from .batch.jobs import Result as Result
 from .batch.jobs import find_jobs as find_jobs

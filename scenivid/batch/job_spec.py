@@ -35,7 +35,7 @@ class Job:
 
 @dataclass(frozen=True, eq=False)
 class BatchInputs:
-    """All jobs of the batch refer to this, so that a few of them get the same cast as all."""
+    """All inputs of a batch. Each job refers to them, so that a few jobs get the same cast as all."""
 
     folder: Path
     sources: tuple[Path, ...]
