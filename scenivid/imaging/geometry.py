@@ -41,11 +41,6 @@ class View:
         return cls(np.column_stack([np.diag(steps), corner + steps / 2 - 0.5]), size)
 
     @property
-    def extent(self) -> Array:
-        """The box that an upright grid covers, as `over` takes it."""
-        return np.asarray(self.to_frame(np.array([[0, 0], [1, 1]])).ravel() + 0.5)
-
-    @property
     def scale(self) -> float:
         """Frame pixels per grid pixel."""
         (a, b, _), (c, d, _) = self.matrix.tolist()

@@ -59,9 +59,9 @@ class MaskTrack:
         return replace(self, shown=lerp(self.shown, self.estimate, share))
 
 
-def find_mismatch(image: Plane, expected: Plane, blur: float = MISMATCH_BLUR) -> Plane:
+def find_mismatch(image: Plane, expected: Plane) -> Plane:
     """1 where a small frame shows other content than expected, [h, w]. Both are RGB, [3, h, w]."""
-    errors = [abs(gaussian_blur(plane, blur) if blur else plane) for plane in image - expected]
+    errors = [abs(gaussian_blur(plane, MISMATCH_BLUR)) for plane in image - expected]
     return ramp(np.asarray(np.maximum.reduce(errors)), *_MISMATCH)
 
 
