@@ -101,16 +101,17 @@ def file_stamp(file: Path) -> object:
 def file_sha256(file: Path) -> str:
     """The hexadecimal SHA-256 of a file. That of a large one is cached for as long as its stamp stays."""
     if file.stat().st_size < _LARGE_FILE_BYTES:
-        return _hash_file(file)
+        return hash_file(file)
     name = entry_name("sha256", file_stamp(file))
     if stored := model_cache().read(name):
         return stored.decode()
-    digest = _hash_file(file)
+    digest = hash_file(file)
     model_cache().write(name, digest.encode())
     return digest
 
 
-def _hash_file(path: Path) -> str:
+def hash_file(path: Path) -> str:
+    """Like `file_sha256`, but it always reads the file."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 

@@ -5,7 +5,6 @@ Two processes that need the same file download it only once. A damaged file is d
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import ssl
 import threading
@@ -23,6 +22,7 @@ from urllib.parse import urlsplit
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import atomic, locks
+from scenivid.machine.compiled_cache import hash_file
 from scenivid.weights.connection import CONNECT_TIMEOUT_S, download_error, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
 from scenivid.weights.extras import EXTRAS
@@ -68,7 +68,7 @@ def fetch_all(required: Iterable[PublishedWeights]) -> None:
 
 def verify_checksum(weights: PublishedWeights) -> bool | None:
     """Whether the cached file matches its checksum; None if the publisher gives none."""
-    return _sha256(weights.path).startswith(weights.sha256) if weights.sha256 else None
+    return hash_file(weights.path).startswith(weights.sha256) if weights.sha256 else None
 
 
 def load_published(
@@ -90,7 +90,7 @@ def load_published(
     try:
         return path, load(path)
     except CheckpointError as error:
-        is_intact = published.sha256 and path.is_file() and _sha256(path).startswith(published.sha256)
+        is_intact = published.sha256 and path.is_file() and hash_file(path).startswith(published.sha256)
         if weights is not None or not download or is_intact:
             raise
         _log.warning("%s is damaged (%s): downloading it again", path, error)
@@ -180,11 +180,6 @@ def _advice(weights: PublishedWeights) -> str:
     return f"download {weights.url} elsewhere and put it at {weights.path}"
 
 
-def _sha256(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
-
-
 def host_of(weights: PublishedWeights) -> str:
     return "{0.scheme}://{0.netloc}".format(urlsplit(mirror_url(weights.url)))
 
@@ -253,7 +248,7 @@ def retrieve(url: str, path: Path, sha256: str = "", max_bytes: int = _MAX_BYTES
         download(mirror_url(url), part, pooch=None)
         if (size := part.stat().st_size) < max(progress.total, 1):
             raise ValueError(f"only {size} of {progress.total or 'some'} bytes were received")
-        if not (digest := _sha256(part)).startswith(sha256):
+        if not (digest := hash_file(part)).startswith(sha256):
             raise ValueError(f"damaged: SHA-256 begins with {digest[:8]}, not {sha256[:8]}")
 
 
