@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import core, cpu_settings, has_bf16, import_openvino
+from scenivid.machine.openvino_import import cpu_settings, has_bf16, import_openvino
 from scenivid.perception.scene_encoder import ZERO_POINT
 from scenivid.perception.scene_layers import CELLS, EPSILON, HEAD_WIDTH, PATCH, SceneOperations
 from scenivid.perception.segmenter import Graph, Image, require_openvino
@@ -37,24 +37,12 @@ class SceneRequest:
             return np.asarray(self._request.infer([planes[None]])[0][0])
 
 
-class CompiledScene(SceneRequest):
-    """Compiles `layers` with these arrays, without the cache.
-
-    Args:
-        layers: `scene_layers.classify`, or `encode` for the features.
-        allow_bf16: compute in bf16 instead of float32 if the processor has it.
+def compiler_settings(allow_bf16: bool) -> dict[str, Any]:
+    """The configuration of OpenVINO: bf16 instead of float32 if it is allowed and the processor has it.
 
     Raises:
         DependencyError: OpenVINO isn't installed or doesn't load.
     """
-
-    def __init__(self, layers: Layers, arrays: Mapping[str, Image], allow_bf16: bool) -> None:
-        settings = compiler_settings(allow_bf16)
-        super().__init__(core().compile_model(build_graph(layers, arrays), "CPU", settings))
-
-
-def compiler_settings(allow_bf16: bool) -> dict[str, Any]:
-    """The configuration of OpenVINO. Raises like `CompiledScene`."""
     require_openvino("The scene model")
     settings = cpu_settings(bf16=allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
     return settings | {"DYNAMIC_QUANTIZATION_GROUP_SIZE": _QUANTIZED_GROUP}

@@ -14,7 +14,7 @@ from scenivid.machine.compiled_cache import file_stamp
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.perception import people_parser, scene_encoder, scene_graph, scene_layers, segmenter
 from scenivid.perception.scene_encoder import read_encoder
-from scenivid.perception.scene_graph import CompiledScene, SceneRequest, build_graph, compiler_settings
+from scenivid.perception.scene_graph import SceneRequest, build_graph, compiler_settings
 from scenivid.perception.scene_layers import PATCH, classify
 from scenivid.perception.segmenter import Image, read_weights
 
@@ -72,21 +72,6 @@ def network_size(height: int, width: int) -> tuple[int, int]:
     return PATCH * max(round(scale * height), 1), PATCH * max(round(scale * width), 1)
 
 
-def scene_model(
-    encoder: Mapping[str, Image], allow_bf16: bool = False, decoder: Path = WEIGHTS
-) -> SceneModel:
-    """Compile the model for the CPU; see `CompiledScene`.
-
-    Args:
-        encoder: the result of `scene_encoder.load_encoder`. The model doesn't keep it.
-
-    Raises:
-        DependencyError: OpenVINO isn't installed or doesn't load.
-        CheckpointError: the decoder's weights are missing or damaged.
-    """
-    return CompiledScene(classify, {**encoder, **_read_decoders(decoder)}, allow_bf16)
-
-
 def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WEIGHTS) -> SceneModel:
     """The model of a run on the CPU: with 8-bit weights, and from the cache of compiled models if possible.
 
@@ -99,7 +84,8 @@ def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WE
     """
 
     def build() -> Any:
-        return build_graph(classify, read_encoder(encoder, is_quantized=True) | _read_decoders(decoder))
+        arrays = read_encoder(encoder, is_quantized=True) | read_weights(PET_WEIGHTS) | read_weights(decoder)
+        return build_graph(classify, arrays)
 
     modules = scene_encoder, scene_graph, scene_layers, segmenter
     files = [decoder, PET_WEIGHTS, Path(__file__), *(Path(str(module.__file__)) for module in modules)]
@@ -118,7 +104,3 @@ def cuda_scene_model(
 def from_parser(parts: Image) -> Image:
     """Sum the people parser's probabilities, [K, h, w], to those of these classes, [6, h, w]."""
     return np.stack([parts[PARSER_CLASSES[one]].sum(0) for one in SceneClass])
-
-
-def _read_decoders(decoder: Path) -> dict[str, Image]:
-    return read_weights(PET_WEIGHTS) | read_weights(decoder)

@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 import pytest
 from safetensors.numpy import save_file
+from scene.compiled import CompiledScene
 
 from scenivid.errors import CheckpointError
 from scenivid.perception import people_parser
 from scenivid.perception.scene_encoder import load_encoder
-from scenivid.perception.scene_graph import CompiledScene
-from scenivid.perception.scene_layers import HEAD_WIDTH, PATCH, TAPS, encode
+from scenivid.perception.scene_layers import HEAD_WIDTH, PATCH, TAPS, classify, encode
 from scenivid.perception.scene_model import (
     PARSER_CLASSES,
     PET_NOSE,
@@ -22,7 +22,6 @@ from scenivid.perception.scene_model import (
     cuda_scene_model,
     load_scene_model,
     network_size,
-    scene_model,
 )
 from scenivid.perception.segmenter import read_weights
 from scenivid.pixels import IMAGENET_MEAN, IMAGENET_STD
@@ -80,7 +79,7 @@ def decoder(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def model(encoder, decoder):
-    return scene_model(encoder, decoder=decoder)
+    return CompiledScene(classify, encoder | read_weights(decoder), allow_bf16=False)
 
 
 def image(rows, columns):

@@ -7,13 +7,13 @@ import numpy as np
 import pytest
 import torch
 from scene import colours, masks, views
+from scene.compiled import CompiledScene
 from scene.labels import ANIMAL, BACKGROUND, CLOTHES, SKIN, THING, list_photographs, paint_instances
 from scene.props import Props
 from scene.train import DecoderProgram, Recipe
 from scene_model import count_overlap
 
 from scenivid.errors import DataError
-from scenivid.perception.scene_graph import CompiledScene
 from scenivid.perception.scene_layers import PATCH, decode
 from scenivid.perception.scene_model import SceneClass
 from scenivid.perception.segmenter import read_weights

@@ -18,6 +18,7 @@ import numpy as np
 import torch
 from people.teachers import fast_precision
 from pytorch_optimizer import SOAP
+from scene.compiled import CompiledScene
 from scene.train import TrainableDecoder
 from torch import Tensor, nn
 from torch.nn import functional
@@ -26,7 +27,6 @@ from pets.labels import KINDS, list_photographs
 from pets.views import Views
 from scenivid.machine.atomic import atomic_write
 from scenivid.perception.scene_encoder import load_encoder
-from scenivid.perception.scene_graph import CompiledScene
 from scenivid.perception.scene_layers import PET_PREFIX, encode
 from scenivid.perception.scene_model import PET_WEIGHTS
 from scenivid.styles.card import ModelCard

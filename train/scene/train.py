@@ -21,10 +21,10 @@ from pytorch_optimizer import SOAP
 from torch import Tensor, nn
 from torch.nn import functional
 
+from scene.compiled import CompiledScene
 from scene.labels import allowed_classes
 from scene.views import SHARD, Views, shard_paths, write_shards
 from scenivid.perception.scene_encoder import load_encoder
-from scenivid.perception.scene_graph import CompiledScene
 from scenivid.perception.scene_layers import CELLS, MIXERS, decode, encode
 from scenivid.perception.scene_model import WEIGHTS, SceneClass
 from scenivid.perception.scene_tensors import DecoderTensors
