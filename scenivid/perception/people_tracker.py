@@ -24,6 +24,7 @@ from scenivid.perception.faces.observation import Observation, carry_observation
 from scenivid.perception.faces.roster import RosterEntry, match_person
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.faces.traits import is_clear_view
+from scenivid.perception.hands.tracking import is_hand
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
@@ -131,9 +132,9 @@ class PeopleTracker:
         meshes = [one.face for one in tracks if one.has_mesh]
         faces, heads = {}, {}
         for track in tracks:
-            faces[track.number], heads[track.number] = self._observe(
-                before, now, track, meshes, source, overlays, handover, now.step
-            )
+            seen, head = self._observe(before, now, track, meshes, source, overlays, handover, now.step)
+            if not self._is_false_face(before, seen, head):
+                faces[track.number], heads[track.number] = seen, head
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
             for number, one in faces.items()
@@ -196,6 +197,14 @@ class PeopleTracker:
                 handover = handover.with_content_since(person.identity.changing_s(now.time_s))
         replaced = handover.content_share(now.elapsed_s)
         return observe(self.models, seen, head, replaced, now.elapsed_s, step), head
+
+    def _is_false_face(self, before: People, seen: Observation, head: Head) -> bool:
+        """Whether a hand is about to become a person. Somebody who covers their face keeps their track."""
+        track = seen.track
+        is_new = seen.is_seen and all(one.track != track.number for one in before.persons)
+        # The models of hands take a small, blurred head for a fist.
+        is_doubtful = is_new and track.precise.on and not track.has_mesh
+        return is_doubtful and self.models.has_hands and is_hand(self.models, head)
 
     def _check(
         self, before: People, person: Person, seen: Observation, head: Head, time_s: float, handover: Handover

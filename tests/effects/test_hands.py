@@ -125,6 +125,28 @@ def test_without_landmarks_skin_in_front_of_a_face_keeps_the_styles_lines(studio
     assert not rig.labels.hands and abs(ink[122:142, 80:100]).max() < 0.05
 
 
+def film_profile(studio, wrist):
+    studio.points = None if wrist is None else place_hand(wrist)
+    return studio.scene(Actor(y=80, unit=22, presence=-20.0))
+
+
+AROUND_FACE = np.array([45.0, 88.0])
+
+
+@pytest.mark.parametrize(("wrist", "persons"), [(AROUND_FACE, 0), (OVER_MOUTH, 1), (None, 1)])
+def test_a_hand_that_is_detected_as_a_face_becomes_no_person(studio, wrist, persons):
+    rig = FaceRig(studio.parser, studio)
+    rig(film_profile(studio, wrist))
+    assert len(rig.people.persons) == len(rig.people.faces) == persons
+
+
+def test_somebody_who_covers_their_face_keeps_their_track(studio):
+    rig = FaceRig(studio.parser, studio)
+    for wrist in (None, AROUND_FACE, AROUND_FACE):
+        rig(film_profile(studio, wrist))
+    assert [person.track for person in rig.people.persons] == [0]
+
+
 def test_a_lost_hand_fades_and_a_new_one_fades_in(studio):
     rig, levels = FaceRig(studio.parser, studio), []
     for frame in range(24):

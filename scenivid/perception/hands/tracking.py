@@ -16,7 +16,7 @@ from scenivid.imaging.geometry import Array, View, lerp, rotation, sample_at
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.head import brighten
+from scenivid.perception.faces.head import Head, brighten
 from scenivid.perception.hands.hand import KNUCKLES, WRIST, Hand
 from scenivid.perception.people import HAND_SIDE, PALM_SIDE, PeopleModels
 
@@ -41,6 +41,9 @@ _CARRIED = (0.15, 0.5)
 """A ramp of the flow's confidence on a hand."""
 _CORRECTION = (-0.03, 0.1)
 """A ramp of a landmark's distance from the flow's prediction, in palms, to the weight of the measurement."""
+_HAND_MARGIN = 0.2
+_ONLY_HAND = 0.65
+"""The share of a face within that margin of a hand, from which it is none. A hand at the mouth covers 0.5."""
 
 # The model's crop, as in MediaPipe.
 _RIGID = [0, 1, 2, 3, 5, 6, 9, 10, 13, 14, 17, 18]
@@ -144,6 +147,16 @@ class HandTracker:
         for _ in range(3):  # the flow leads backwards
             places = points[:, :2] - motion.sample(places, self.source.size)
         return np.column_stack([places, points[:, 2]])
+
+
+def is_hand(models: PeopleModels, head: Head) -> bool:
+    """Whether a head lies within a hand. One that holds something can pass for a face in profile."""
+    # What the parser has called a face counts as skin here.
+    tracker = HandTracker(models, head.frame, [head.face], lambda points: np.ones(len(points)), 1.0)
+    zones = (
+        head.grid.zone(head.to_head(one.points[:, :2]), margin=_HAND_MARGIN) for one in tracker.search([])
+    )
+    return any(head.at(zone, head.probes).mean() > _ONLY_HAND for zone in zones)
 
 
 def _frame_hand(points: Array) -> View:
