@@ -36,14 +36,6 @@ from scenivid.machine.processor import processor
 from scenivid.weights.wheel import FACES, fetch_wheel, find_extras
 
 _NEEDED_CLIPS = {ALL_CLIPS: CHOSEN, TIMING: TIMED}
-_FORMER_SECTIONS = {
-    "speed": TIMING,
-    "resolutions": TIMING,
-    "sizes": TIMING,
-    "flicker": ALL_CLIPS,
-    "interpolation": ALL_CLIPS,
-}
-"""The nearest section for each of those that `--only` took up to 1.6.0."""
 _TOY_FRAMES = 10
 _TOY_SCALE = 0.15
 
@@ -54,9 +46,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--data", type=Path, nargs="+", default=[], help="folders with the clips")
     parser.add_argument("--before", type=Path, help="another checkout, with which `timing` compares this one")
     parser.add_argument("--keep", type=Path, help="a folder for the sources and their renders")
-    parser.add_argument(
-        "--only", nargs="+", type=_current_section, choices=SECTION_FRAMES, default=list(SECTION_FRAMES)
-    )
+    parser.add_argument("--only", nargs="+", choices=SECTION_FRAMES, default=list(SECTION_FRAMES))
     parser.add_argument("--frames", type=int, help="the length of the clips, in place of each section's own")
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")
     parser.add_argument("--render", action="store_true", help="only rewrite the pages from the JSON file")
@@ -120,12 +110,6 @@ def publish(figures: results.Figures, section: str, before: Path | None, seconds
         version=results.read_version(),
     )
     results.save(results.load(results.RESULTS) | {section: measurement}, results.RESULTS)
-
-
-def _current_section(name: str) -> str:
-    if name in _FORMER_SECTIONS:
-        _show(f"the section `{name}` no longer exists; the nearest is `{_FORMER_SECTIONS[name]}`")
-    return _FORMER_SECTIONS.get(name, name)
 
 
 def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[str]:

@@ -69,7 +69,7 @@ def test_only_missing_sections_are_measured(data, tmp_path, monkeypatch):
     with pytest.raises(SystemExit, match="1"):  # without clips, nothing is discarded
         run("--redo", "--data", str(tmp_path))
     assert run() == {"timing": 4, "clips": 3}
-    assert run("--only", "speed", "resolutions", "sizes", "--redo") == {"timing": 5, "clips": 3}
+    assert run("--only", "timing", "--redo") == {"timing": 5, "clips": 3}
     assert run("--only", "flicker", "interpolation", "--redo") == {"timing": 5, "clips": 6}
 
 
