@@ -70,7 +70,7 @@ def test_only_missing_sections_are_measured(data, tmp_path, monkeypatch):
         run("--redo", "--data", str(tmp_path))
     assert run() == {"timing": 4, "clips": 3}
     assert run("--only", "timing", "--redo") == {"timing": 5, "clips": 3}
-    assert run("--only", "flicker", "interpolation", "--redo") == {"timing": 5, "clips": 6}
+    assert run("--only", "clips", "--redo") == {"timing": 5, "clips": 6}
 
 
 def test_a_results_file_with_rounds_is_left_alone_with_advice(tmp_path, capsys):
