@@ -29,11 +29,12 @@ from scenivid.batch.sources import SkippedPath, find_sources, free_path, keep_se
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.alpha_format import keep_transparency
+from scenivid.engine.clip_supply import expected_frames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, split_file
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
-from scenivid.engine.session import Progress, expected_frames
+from scenivid.engine.session import Progress
 from scenivid.engine.settings import resolve_times
 from scenivid.errors import Cancelled, ConfigError, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks

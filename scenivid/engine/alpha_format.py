@@ -1,4 +1,4 @@
-"""Chooses a format that keeps transparency for the outputs that scenivid names itself, and checks others."""
+"""Decides which outputs have alpha, chooses a format that keeps it, and checks one that the user names."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from dataclasses import replace
 from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError, InputError
+from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.notes import Note
 from scenivid.video.formats import JPEG
 from scenivid.video.open import probe
 from scenivid.video.transparency import is_transparent
 from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.writer import is_standard_output
 
 
 def keep_transparency(
@@ -51,6 +54,33 @@ def check_alpha_kept(output: Path, settings: StylizeSettings, writer: VideoWrite
             f"{output} has no alpha for --outside transparent: write .mov with --codec prores, .webm,"
             " or PNG images"
         )
+
+
+def decide_keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
+    """Decide whether transparent painted keyframes are written with alpha instead of being composited.
+
+    Returns:
+        The decision, and for transparent keyframes, a note that explains it to the user.
+    """
+    if not isinstance(source := find_style_source(settings), KeyframeSource):
+        return False, []
+    keyframes = read_keyframes(source.cache)
+    if keyframes is None or not keyframes.transparent or settings.strength == 0:
+        return False, []
+    note = "the keyframes have transparency: the paint was"
+    if source.background is not None:
+        style = source.background.style
+        background = "the video" if style == "none" else f"the style {style}"
+        return False, [f"{note} composited over {background}"]
+    if is_standard_output(output):
+        has_alpha = settings.stream == "png"
+    elif settings.codec == "prores":
+        has_alpha = settings.pixel_format is None or settings.pixel_format.startswith("yuva")
+    else:
+        has_alpha = output.is_dir() or output.suffix.lower() in ("", ".png")
+    if has_alpha:
+        return True, [f"{note} written with alpha; --style none composites it over the video"]
+    return False, [f"{note} composited over the video; --codec prores or PNG frames keep the alpha"]
 
 
 def _choose_video_format(source: Path, settings: StylizeSettings, is_painted: bool) -> tuple[str, str | None]:

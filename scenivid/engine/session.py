@@ -7,60 +7,49 @@ from __future__ import annotations
 
 import logging
 import sys
-from bisect import bisect_right
-from collections.abc import Callable, Generator, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
-from itertools import count
-from math import ceil
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import EFFECTS
-from scenivid.engine import green_screen
-from scenivid.engine.alpha_format import check_alpha_kept
+from scenivid.engine.alpha_format import check_alpha_kept, decide_keyframe_alpha
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
+from scenivid.engine.clip_supply import ClipSupply, count_frames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
 from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.resume.fingerprint import digest_look
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment_lengths
 from scenivid.engine.schedule import needs_planes
-from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
+from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.shots.entries import ShotEntry, errors_at
-from scenivid.engine.shots.looks import settings_for_entry
-from scenivid.engine.shots.plan import PlannedShot, ShotPlan, ShotPlanner
-from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved
+from scenivid.engine.shots.looks import changes_any_shot
+from scenivid.engine.shots.plan import PlannedShot, ShotPlan, ShotPlanner, make_record
+from scenivid.engine.shots.record import EarlierOutput
 from scenivid.engine.still import still_settings
-from scenivid.engine.style_source import KeyframeSource, find_style_source
-from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
 from scenivid.notes import Note
-from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
-from scenivid.stages.shots import TRACKER_NAME, Cut, States, frame_checksum
+from scenivid.stages.shots import TRACKER_NAME, Cut, States
 from scenivid.stages.stylize.fetch import Fetch
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
-from scenivid.video.pairing import frame_times
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standard_output, open_writer
 
-AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
 _STATES_AT_KNOWN_CUT: States = ((TRACKER_NAME, {}),)
@@ -109,35 +98,35 @@ class Session:
         self._own_flicker = has_own_flicker(settings, source) and "engine" not in journal.resolved
         self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
         with frame_memory(), ExitStack() as stack:
-            self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
-            stack.callback(lambda: self._reader.close())  # it may be replaced
-            stylizes = stylizer is not None or _changes_any_shot(settings)
-            self._colour = ColourConversion(self._reader.info, settings.hdr, settings.lut, stylizes)
-            layer_alone, self._notes = _keyframe_alpha(settings, output)
-            opening = open_prestylized(settings, self._reader, output, self._notes)
+            seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
+            reader = stack.enter_context(self._open_reader(seek_to))
+            stylizes = stylizer is not None or changes_any_shot(settings)
+            self._colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
+            layer_alone, self._notes = decide_keyframe_alpha(settings, output)
+            opening = open_prestylized(settings, reader, output, self._notes)
             prestylized = None if self._own_flicker else stack.enter_context(opening)
             if prestylized and journal.allows("output_size"):
                 settings = prestylized.keep_size(settings)
-            self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
-            self._reader.size = self._format.resized
+            self._format = output_format(settings, self._colour.info, reader, output, layer_alone)
+            reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
             check_alpha_kept(output, settings, self.writer)
-            self._request = self._make_request(output, stylizer, prestylized, cache or ModelCache())
+            self._request = self._make_request(reader, output, stylizer, prestylized, cache or ModelCache())
             if settings.shots and is_standard_output(output):  # the chains share one survey
                 job_folder = Path(stack.enter_context(TemporaryDirectory()))
                 self._request = replace(self._request, job_folder=job_folder)
             self._chain = build(self._request)
+            self._supply = ClipSupply(
+                self._request, self._chain, self._colour, self._open_reader, boundary, self.watch
+            )
+            stack.callback(self._supply.close)
             self.resolved = self._list_resolved()
-            self.expected = _count_frames(self._reader, settings)
+            self.expected = count_frames(reader, settings)
             self._resume(output)
-            planner = ShotPlanner(source, self._requested, journal, self._reader, self._chain, self._request)
+            planner = ShotPlanner(source, self._requested, journal, reader, self._chain, self._request)
             self._plan = planner.plan(earlier)
             if self._plan is None:
                 self._chain.restore(journal.load_states())
-            self._clips = self._remaining_clips()
-            stack.callback(lambda: self._clips.close())
-            self._unused: AnyClip | None = None
-            """What the last chain has left of a clip."""
             self._resources = stack.pop_all()
 
     @property
@@ -208,7 +197,13 @@ class Session:
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self._resources.__exit__(kind, *details)
         if kind is None and self._journal.finalize and self._request.work_folder:
-            self._make_record().leave_in(self._journal.job_folder or self._journal.folder)
+            record = make_record(self._journal, self._plan, self._place(), self._position)
+            record = replace(record, effects=self._outcomes.applied, names=self.writer.names)
+            record.leave_in(self._journal.job_folder or self._journal.folder)
+
+    @property
+    def _reader(self) -> VideoReader:
+        return self._supply.reader
 
     @property
     def _position(self) -> int:
@@ -217,19 +212,15 @@ class Session:
         return frame_index_at(self._reader, self._last_pts) if is_known else -1
 
     def _follow_plan(self, plan: ShotPlan, stop: int | None, progress: Progress | None) -> None:
-        must_seek = False
         for span in plan.spans(self._position, stop):
             if self._done == stop:
                 return
             if span.end is not None:
                 self._copy(span, span.end)
                 self._report(progress)
-                must_seek = span.end.seeks
+                if span.last is not None and self._done != stop:
+                    self._supply.seek(span.end)
                 continue
-            if must_seek:
-                self._clips.close()
-                self._reopen_reader(self._last_pts)
-                self._clips, self._unused, must_seek = self._remaining_clips(), None, False
             chain = self._build_for(span.entry)
             if self._position > span.cut.previous:
                 chain.restore(self._journal.load_states())
@@ -278,39 +269,10 @@ class Session:
         self._journal.add(segment, replace(self._boundary(), seeks=end.seeks), _STATES_AT_KNOWN_CUT)
 
     def _build_for(self, entry: ShotEntry | None) -> Chain:
-        """Build the chain for an entry or for the run's own settings, with the cuts of the plan."""
         assert self._plan is not None
-        lead_ins, reader = self._plan.lead_ins, self._reader
-        request = replace(
-            self._request, reader=reader, known_cuts=lambda pts: lead_ins.get(frame_index_at(reader, pts))
-        )
-        if entry is None:
-            return build(request)
-        settings = settings_for_entry(self._requested, entry)
-        is_stored = self._chain.stored  # all chains take their frames from one reader
-        with errors_at(entry.place):
-            settings = resolve_times(self._source, settings)
-            request = replace(
-                request,
-                settings=still_settings(settings) if request.still else settings,
-                stylizer=None if "style" in entry.options else request.stylizer,
-                stored=request.stored if is_stored else None,
-                tensors=False if is_stored else None,
-                first_models=None,
-                colour_memory=True,
-            )
-            return build(request)
-
-    def _make_record(self) -> Record:
-        shots = self._journal.shots or []
-        if shots and self._position - shots[0].cut.frame + 1 != self._done:  # frames were lost
-            shots = []
-        look = digest_look(self._journal.fingerprint.settings)
-        plan = self._plan or ShotPlan((), ())
-        planned = {shot.cut.frame: shot.look for shot in plan.shots}
-        looks = [planned.get(start.cut.frame, look) for start in shots]
-        resolved, effects = digest_resolved(self.resolved), self._outcomes.applied
-        return Record(look, resolved, plan.forced, shots, looks, self._place(), effects, self.writer.names)
+        request = replace(self._request, reader=self._supply.reader)
+        with errors_at(entry.place) if entry else nullcontext():
+            return build(self._plan.adapt(request, self._requested, entry, self._chain.stored))
 
     def _advance(self, batch: FinishedFrames) -> None:
         self._done += len(batch.result)
@@ -346,12 +308,6 @@ class Session:
             batches=str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate),
         )
 
-    def _reopen_reader(self, seek_to: Fraction | None) -> None:
-        self._notes += self._reader.notes
-        self._reader.close()
-        self._reader = self._open_reader(seek_to)
-        self._reader.size = self._format.resized
-
     def _open_writer(self, output: Path) -> VideoWriter:
         settings = self._settings
         options = WriterSettings(
@@ -372,6 +328,7 @@ class Session:
 
     def _make_request(
         self,
+        reader: VideoReader,
         output: Path,
         stylizer: Stylizer | None,
         prestylized: PrestylizedReader | None,
@@ -387,12 +344,12 @@ class Session:
             self.writer.depth,
             stylizer,
             prestylized,
-            stored=self.writer.stored if self._reader.stores and not needs_rgb else None,
+            stored=self.writer.stored if reader.stores and not needs_rgb else None,
             output_layout=None if format.needs_rgb else self.writer.stored,
             segment_lengths=segment_lengths(format.info.rate_hz),
             model_cache=cache,
             notes=self._notes,
-            reader=self._reader,
+            reader=reader,
             layer_alone=format.layer_alone,
             pixel_aspect=float(format.info.sample_aspect),
             outcomes=self._outcomes,
@@ -427,90 +384,14 @@ class Session:
     def _run_chain(
         self, chain: Chain, last: int | None, stop: int | None
     ) -> Iterator[Iterator[FinishedFrames]]:
-        clips = self._take_clips(chain.batch, last, sys.maxsize if stop is None else stop - self._done)
+        frames = sys.maxsize if stop is None else stop - self._done
+        clips = self._supply.take(chain.batch, frames, self._last_pts if self._done else None, last)
         with (
             closing(chain.parts(clips, self._done)) as inputs,
             use_threads(chain.threads),
             chain.running(inputs, self.watch) as results,
         ):
             yield results
-
-    def _take_clips(self, batch: int, last: int | None, frames: int) -> Generator[AnyClip, None, None]:
-        """Yield at most this many of the unfinished frames, up to the source's frame `last`."""
-        finished = self._last_pts if self._done else None
-        while frames > 0 and (clip := self._unused or next(self._clips, None)):
-            skipped = 0 if finished is None else bisect_right(clip.pts, finished)
-            count = skipped or min(len(clip), batch, frames)
-            if last is not None and not skipped:
-                count = bisect_right(clip.pts, last, hi=count, key=partial(frame_index_at, self._reader))
-            self._unused = clip.part(count, len(clip)) if count < len(clip) else None
-            if skipped:
-                self._colour.forget(clip.part(0, count))
-            elif not count:
-                return
-            else:
-                yield clip.part(0, count)
-                frames -= count
-
-    def _remaining_clips(self) -> Generator[AnyClip, None, None]:
-        """Yield the frames from the journal's boundary on, or from an earlier point."""
-        clips = self._decode()
-        if (boundary := self._journal.boundary) is None:
-            yield from clips
-            return
-        last = Fraction(boundary.last)
-        clip = next(clips, None)
-        if boundary.seeks and (
-            clip is None or clip.pts[0] != last or frame_checksum(clip.part(0, 1)) != boundary.mark
-        ):
-            clips.close()  # seeking gave a different frame, so decode from the beginning instead
-            self._reopen_reader(None)
-            clips = self._decode()
-            clip = next(clips, None)
-        with closing(clips):
-            if clip is not None:
-                yield clip
-                yield from clips
-
-    def _decode(self) -> Generator[AnyClip, None, None]:
-        """Yield the reader's clips after tone mapping or a LUT, timing the wait as the stage "decode"."""
-        batch = self._chain.batch
-        clips = self._colour.read(self._reader, batch, self._chain.stored)
-        try:
-            for number in count(0, batch):
-                with self.watch.stage("decode"):
-                    clip = next(clips, None)
-                if clip is None:
-                    return
-                check = self._settings.changes_image and green_screen.NOTE not in self._notes
-                if check and number % green_screen.INTERVAL < batch and green_screen.shows_key_colour(clip):
-                    self._notes.append(green_screen.NOTE)
-                yield clip
-        finally:
-            if isinstance(clips, Generator):
-                clips.close()
-
-
-def _count_frames(reader: VideoReader, settings: StylizeSettings) -> int | None:
-    """The number of frames in the run's range, by their timestamps. A pipe has only an estimate."""
-    if (times := frame_times(reader)) is None:
-        return expected_frames(reader.info, settings.start, settings.duration)
-    return len(range(*times.frame_range(settings.start, settings.duration)))
-
-
-def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction | None) -> int | None:
-    """Estimate the number of frames that a run will read; None if the container has no frame count."""
-    if info.frames is None:
-        return None
-    start = start or Fraction(0)
-    first = ceil(start * info.rate_hz)  # as in the reader, a frame counts if it begins within the range
-    stop = info.frames if duration is None else min(info.frames, ceil((start + duration) * info.rate_hz))
-    return max(0, stop - first)
-
-
-def _changes_any_shot(settings: StylizeSettings) -> bool:
-    entries = (entry for entry in shot_entries(settings) if entry.options)
-    return settings.changes_image or any(settings_for_entry(settings, one).changes_image for one in entries)
 
 
 def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
@@ -519,30 +400,3 @@ def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
     if name == "auto" and (shared := share_choice(shared_folder, "device", str(device))) != str(device):
         return select_device(shared)
     return device
-
-
-def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
-    """Decide whether transparent painted keyframes are written with alpha instead of being composited.
-
-    Returns:
-        The decision, and for transparent keyframes, a note that explains it to the user.
-    """
-    if not isinstance(source := find_style_source(settings), KeyframeSource):
-        return False, []
-    keyframes = read_keyframes(source.cache)
-    if keyframes is None or not keyframes.transparent or settings.strength == 0:
-        return False, []
-    note = "the keyframes have transparency: the paint was"
-    if source.background is not None:
-        style = source.background.style
-        background = "the video" if style == "none" else f"the style {style}"
-        return False, [f"{note} composited over {background}"]
-    if is_standard_output(output):
-        has_alpha = settings.stream == "png"
-    elif settings.codec == "prores":
-        has_alpha = settings.pixel_format is None or settings.pixel_format.startswith("yuva")
-    else:
-        has_alpha = output.is_dir() or output.suffix.lower() in ("", ".png")
-    if has_alpha:
-        return True, [f"{note} written with alpha; --style none composites it over the video"]
-    return False, [f"{note} composited over the video; --codec prores or PNG frames keep the alpha"]

@@ -15,7 +15,7 @@ from small_runs import FRAMES, IDENTITY, SMALL, Failing, random_style, read_arra
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain
-from scenivid.engine.session import expected_frames
+from scenivid.engine.clip_supply import expected_frames
 from scenivid.errors import OutputError
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Clip, Pixels

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from scenivid.engine.default_style import resolve_default
 from scenivid.engine.people.face_point import parse_character
-from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.settings import StylizeSettings, merge_settings, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 
 
@@ -27,6 +27,12 @@ def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSe
     if shot.faces == "anime" or points or characters:
         return shot
     return replace(shot, keep_face=None, character=None)
+
+
+def changes_any_shot(settings: StylizeSettings) -> bool:
+    """As `StylizeSettings.changes_image`, but with the entries."""
+    entries = (entry for entry in shot_entries(settings) if entry.options)
+    return settings.changes_image or any(settings_for_entry(settings, one).changes_image for one in entries)
 
 
 def _with_time(value: str, point: str | None, entry: ShotEntry) -> str:

@@ -17,11 +17,12 @@ from scenivid.engine.chain import Chain
 from scenivid.engine.request import Request
 from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
-from scenivid.engine.settings import StylizeSettings, shot_entries
+from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shots.detection import find_cuts, find_shots
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
+from scenivid.engine.still import still_settings
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
 from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
@@ -92,6 +93,31 @@ class ShotPlan:
             shots = list(group)
             earlier = tuple(start for shot in shots for start in shot.earlier)
             yield replace(shots[0], last=shots[-1].last, earlier=earlier, end=shots[-1].end)
+
+    def adapt(
+        self, request: Request, settings: StylizeSettings, entry: ShotEntry | None, is_stored: bool
+    ) -> Request:
+        """Turn the request of a run into one with these cuts, and with the options of an entry.
+
+        Args:
+            settings: those of the run, in which 'auto' isn't pinned, since it may mean something else here.
+            is_stored: `Chain.stored` of the run, whose reader supplies all chains.
+        """
+        reader = request.reader
+        assert reader is not None
+        request = replace(request, known_cuts=lambda pts: self.lead_ins.get(frame_index_at(reader, pts)))
+        if entry is None:
+            return request
+        settings = resolve_times(reader.info.path, settings_for_entry(settings, entry))
+        return replace(
+            request,
+            settings=still_settings(settings) if request.still else settings,
+            stylizer=None if "style" in entry.options else request.stylizer,
+            stored=request.stored if is_stored else None,
+            tensors=False if is_stored else None,
+            first_models=None,
+            colour_memory=True,
+        )
 
 
 @dataclass(frozen=True)
@@ -262,6 +288,18 @@ class ShotPlanner:
         from scenivid.weights.wheel import FACES, find_extras, find_optional  # slow to import
 
         return sorted(find_extras(FACES) | find_optional(FACES))
+
+
+def make_record(journal: Journal, plan: ShotPlan | None, end: Boundary, last: int) -> Record:
+    """Describe the shots of a finished run, which ends with the source's frame `last`."""
+    shots = journal.shots or []
+    if shots and last - shots[0].cut.frame + 1 != end.frames:  # frames were lost
+        shots = []
+    plan = plan or ShotPlan((), ())
+    run_look = digest_look(journal.fingerprint.settings)
+    planned = {shot.cut.frame: shot.look for shot in plan.shots}
+    looks = [planned.get(start.cut.frame, run_look) for start in shots]
+    return Record(run_look, digest_resolved(journal.resolved), plan.forced, shots, looks, end)
 
 
 def _mark_copies(shots: list[PlannedShot], record: Record) -> list[PlannedShot]:

@@ -63,7 +63,7 @@ class Record:
     looks: Sequence[str]
     """A digest of the settings of each shot."""
     end: Boundary
-    effects: Sequence[str]
+    effects: Sequence[str] = ()
     """As in `Report`."""
     names: Sequence[str] = field(default=(), compare=False)
     """The files of an image sequence. The kept record has only digests of them."""
