@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,11 +11,11 @@ from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.notes import Note
-from scenivid.video.formats import JPEG
+from scenivid.video.formats import JPEG, codec_for, container_for
 from scenivid.video.open import probe
 from scenivid.video.transparency import is_transparent
-from scenivid.video.writing.interface import VideoWriter
-from scenivid.video.writing.writer import is_standard_output
+from scenivid.video.writing.encoding.encoders import choose_encoding
+from scenivid.video.writing.writer import is_standard_output, supported_options
 
 
 def keep_transparency(
@@ -43,17 +44,29 @@ def keep_transparency(
     return output, replace(settings, codec=codec)
 
 
-def check_alpha_kept(output: Path, settings: StylizeSettings, writer: VideoWriter) -> None:
+def check_alpha_kept(output: Path, settings: StylizeSettings, writer_notes: Iterable[str]) -> None:
     """Raise `ConfigError` if `--outside transparent` has nothing to cut out, or the writer would drop it."""
     if settings.outside != "transparent":
         return
     if not (settings.effects.only or settings.mask or settings.shots):
         raise ConfigError("--outside transparent needs a part to cut out: pass --only or --mask")
-    if any(Note.TRANSPARENCY_LOST in note for note in writer.notes):
+    if any(Note.TRANSPARENCY_LOST in note for note in writer_notes):
         raise ConfigError(
             f"{output} has no alpha for --outside transparent: write .mov with --codec prores, .webm,"
             " or PNG images"
         )
+
+
+def check_alpha_early(source: Path, output: Path, settings: StylizeSettings) -> None:
+    """The same before a writer is open. Of the outputs, it judges only video files."""
+    if settings.outside != "transparent":
+        return
+    notes: Iterable[str] = ()
+    if "codec" in supported_options(output, settings.codec, settings.stream, is_moving=True):
+        codec = codec_for(container_for(output), settings.codec)
+        info = replace(probe(source, settings.reading), alpha=True)
+        notes = choose_encoding(codec, info, None, "cpu", pixel_format=settings.pixel_format).notes
+    check_alpha_kept(output, settings, notes)
 
 
 def decide_keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:

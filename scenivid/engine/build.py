@@ -131,7 +131,9 @@ def build(request: Request) -> Chain:
     if landmarks is not None:
         from scenivid.engine.people.casting import cast_people
 
-        survey, faces, characters = cast_people(request, plan, landmarks, faces)
+        survey = None
+        if request.surveys:
+            survey, faces, characters = cast_people(request, plan, landmarks, faces)
         persons = persons_stage(request, plan, backend, landmarks, faces, survey)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
     # Batches get their cuts while they are grouped.

@@ -65,6 +65,8 @@ class Request:
     """For a preview, what a whole run has decided by its first frame."""
     first_models: Container[str] | None = None
     """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
+    surveys: bool = True
+    """False saves the survey of the people, for a chain that renders no frames."""
     still: bool = False
     """Whether the source is a single image, rather than a video or a preview of one."""
     colour_memory: bool = True

@@ -60,7 +60,8 @@ class Report:
     effects: tuple[str, ...] = ()
     """The effects that found something to draw, such as "faces" and "sky"."""
     characters: tuple[str, ...] = ()
-    """The people whom the survey of the whole source has found, each as a value of `--character`."""
+    """The people whom the survey of the whole source has found, each as a value of `--character`.
+    An update that draws no faces makes no survey."""
     frames_copied: int = 0
     """Number of frames that `update` has taken from the earlier output."""
 

@@ -87,12 +87,12 @@ class Session:
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
         self._earlier_notes: tuple[str, ...] = ()
-        self._done, self.frames_copied = journal.frames, 0
+        self._done = self.frames_copied = 0
         self._last_pts, self._last_checksum = Fraction(0), 0
         if (boundary := journal.boundary) is not None:
             self._outcomes.merge(boundary.outcomes)
             self._earlier_notes = boundary.notes
-            self._last_pts, self._last_checksum = Fraction(boundary.last), boundary.mark
+            self._jump(boundary)
         self._device = _choose_device(settings.device, settings.agreed)
         # A run that began with an engine reads its source as two videos.
         self._own_flicker = has_own_flicker(settings, source) and "engine" not in journal.resolved
@@ -110,12 +110,13 @@ class Session:
             self._format = output_format(settings, self._colour.info, reader, output, layer_alone)
             reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
-            check_alpha_kept(output, settings, self.writer)
+            check_alpha_kept(output, settings, self.writer.notes)
             self._request = self._make_request(reader, output, stylizer, prestylized, cache or ModelCache())
             if settings.shots and is_standard_output(output):  # the chains share one survey
                 job_folder = Path(stack.enter_context(TemporaryDirectory()))
                 self._request = replace(self._request, job_folder=job_folder)
-            self._chain = build(self._request)
+            may_copy = earlier is not None and earlier.record is not None
+            self._chain = build(replace(self._request, surveys=not may_copy))
             self._supply = ClipSupply(
                 self._request, self._chain, self._colour, self._open_reader, boundary, self.watch
             )
@@ -125,6 +126,8 @@ class Session:
             self._resume(output)
             planner = ShotPlanner(source, self._requested, journal, reader, self._chain, self._request)
             self._plan = planner.plan(earlier)
+            if may_copy and (self._plan is None or self._plan.draws_faces):
+                self._chain = build(self._request)  # all looks share the survey of the run's own settings
             if self._plan is None:
                 self._chain.restore(journal.load_states())
             self._resources = stack.pop_all()
@@ -171,24 +174,30 @@ class Session:
         return self._done
 
     def scan(self, on_split: Callable[[Boundary, States], None]) -> Boundary:
-        """Read the rest of the video without stylizing it, and return the boundary at its end.
+        """Read what remains to be rendered without stylizing it, and return the boundary at the end.
 
         Args:
             on_split: called for segments that don't depend on earlier frames, with the boundary before
                 each and the stage states from which a worker can start there.
         """
-        chain = self._chain if self._plan is None else self._build_for(None)
-        copied_after = () if self._plan is None else self._plan.copied_after
+        chain = (self._chain if self._plan is None else self._build_for(None, surveys=False)).boundary_scan
+        spans = [None] if self._plan is None else self._plan.spans(self._position, None)
         shortest, split = segment_lengths(self._format.info.rate_hz).max_frames // _PARTS_PER_SEGMENT, 0
-        with self._run_chain(chain.boundary_scan, None, None) as batches:
-            for batch in batches:
-                is_free = batch.segment.begins and batch.segment.before
-                if is_free and self._done - split >= shortest and self._position not in copied_after:
-                    on_split(self._boundary(), batch.segment.before)
-                    split = self._done
-                self._colour.forget(batch.result)
-                self.writer.skip(batch.result)
-                self._advance(batch)
+        for span in spans:
+            if span and span.end:  # the worker of the previous part copies it
+                self.writer.skip_to(span.end.frames, span.end.ticks)
+                self._jump(span.end)
+                if span.last is not None:
+                    self._supply.seek(span.end)
+                continue
+            with self._run_chain(chain, span.last if span else None, None) as batches:
+                for batch in batches:
+                    if batch.segment.begins and batch.segment.before and self._done - split >= shortest:
+                        on_split(self._boundary(), batch.segment.before)
+                        split = self._done
+                    self._colour.forget(batch.result)
+                    self.writer.skip(batch.result)
+                    self._advance(batch)
         return self._boundary()
 
     def __enter__(self) -> Session:
@@ -261,22 +270,26 @@ class Session:
         with self.watch.stage("encode"):
             segment = self.writer.copy(self._earlier.path, times, end.ticks)
         self.frames_copied += count
-        self._done, self._last_pts, self._last_checksum = end.frames, Fraction(end.last), end.mark
+        self._jump(end)
         self._outcomes.merge(None)  # so no note says that an effect did nothing
         self._outcomes.merge(dict.fromkeys(self._earlier.record.effects))
         for start in span.earlier:
             self._journal.add_shot(start)
         self._journal.add(segment, replace(self._boundary(), seeks=end.seeks), _STATES_AT_KNOWN_CUT)
 
-    def _build_for(self, entry: ShotEntry | None) -> Chain:
+    def _build_for(self, entry: ShotEntry | None, surveys: bool = True) -> Chain:
         assert self._plan is not None
-        request = replace(self._request, reader=self._supply.reader)
+        request = replace(self._request, reader=self._reader, surveys=surveys)
         with errors_at(entry.place) if entry else nullcontext():
             return build(self._plan.adapt(request, self._requested, entry, self._chain.stored))
 
     def _advance(self, batch: FinishedFrames) -> None:
         self._done += len(batch.result)
         self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
+
+    def _jump(self, boundary: Boundary) -> None:
+        self._done = boundary.frames
+        self._last_pts, self._last_checksum = Fraction(boundary.last), boundary.mark
 
     def _report(self, progress: Progress | None) -> None:
         if progress is not None:
@@ -392,6 +405,7 @@ class Session:
             chain.running(inputs, self.watch) as results,
         ):
             yield results
+        self._reader.companions.close()  # each chain opens its own
 
 
 def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:

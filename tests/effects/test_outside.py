@@ -149,6 +149,13 @@ def test_a_format_without_alpha_is_refused(source, mask, tmp_path, name, options
     assert sorted(tmp_path.iterdir()) == [source, mask]
 
 
+def test_it_is_refused_before_painted_keyframes_are_tracked(source, mask, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("scenivid.keyframes.prepare.keyframe_settings", None)
+    command = "stylize", source, tmp_path / "out.mp4", "--outside=transparent", f"--painted={source}/0.png"
+    assert run(*command) and "needs a part to cut out" in capsys.readouterr().err
+    assert run(*command, "--mask", mask) and "has no alpha" in capsys.readouterr().err
+
+
 def test_it_needs_something_to_cut_out(source, tmp_path):
     with pytest.raises(scenivid.ConfigError, match="pass only or mask"):
         scenivid.stylize(source, tmp_path / "out", style="cel", outside="transparent")

@@ -131,6 +131,7 @@ def _with_keyframes(
     source: Path, output: Path, painted: tuple[Path, ...], propagation: str, settings: Any, shown: Any
 ) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
+    from scenivid.engine.alpha_format import check_alpha_early
     from scenivid.engine.resume.work_folder import protect_stopped_run
     from scenivid.keyframes.files import list_painted, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
@@ -141,8 +142,8 @@ def _with_keyframes(
     images = list_painted(painted, FrameClock(source, settings.reading))
     if has_style and all(read_keyframe(image.path).shape[2] == 3 for image in images):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
+    check_alpha_early(source, output, settings)  # propagation can take minutes, so the checks come first
     if str(output) != "-":
-        # Propagation can take minutes, so these come first.
         check_output(output, source, settings.overwrite or settings.update)
         protect_stopped_run(output, settings.resume, settings.overwrite)
     over = settings.style if has_style else None

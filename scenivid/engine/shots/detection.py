@@ -18,6 +18,7 @@ from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_format
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import ConfigError
+from scenivid.machine.cores import frame_memory
 from scenivid.pixels import Layout
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame
@@ -62,21 +63,25 @@ def find_shots(source: Path, settings: StylizeSettings) -> list[Shot]:
     """As `list_shots`, but errors name the flags of the command line."""
     if is_pipe(source):
         raise ConfigError("the shots of a pipe can't be listed: save the video as a file first")
-    settings = replace(resolve_default(settings), start=None, duration=None)
-    with open_video(source, "pyav", how=settings.reading) as reader:
-        colour = ColourConversion(reader.info, settings.hdr, settings.lut)
-        format = output_format(settings, colour.info, reader, Path("shots.mp4"), layer_alone=False)
-        reader.size = format.resized
-        layout = Layout("bt709", full_range=False) if reader.stores and not format.needs_rgb else None
-        plan = plan_on_host(Request(settings, (format.info.height, format.info.width), stored=layout))
-        backend = PlaneBackend(plan.format, ShotTracker())
-        firsts = [cut.frame for cut in find_cuts(reader, settings, backend)]
+    with frame_memory(), open_video(source, "pyav", how=settings.reading) as reader:
+        firsts = [cut.frame for cut in find_cuts_on_host(reader, settings)]
     assert reader.seconds is not None
     edges = [*map(float, reader.seconds), float(reader.info.duration or 0)]
     stops = [*firsts[1:], len(reader.seconds)]
     return [
         Shot(first, stop - 1, edges[first], edges[stop]) for first, stop in zip(firsts, stops, strict=True)
     ]
+
+
+def find_cuts_on_host(reader: VideoReader, settings: StylizeSettings) -> Generator[Cut, None, None]:
+    """As `find_cuts`, in the format in which a run on the CPU would write an MP4 file."""
+    settings = replace(resolve_default(settings), start=None, duration=None)
+    colour = ColourConversion(reader.info, settings.hdr, settings.lut)
+    format = output_format(settings, colour.info, reader, Path("shots.mp4"), layer_alone=False)
+    reader.size = format.resized
+    layout = Layout("bt709", full_range=False) if reader.stores and not format.needs_rgb else None
+    plan = plan_on_host(Request(settings, (format.info.height, format.info.width), stored=layout))
+    return find_cuts(reader, settings, PlaneBackend(plan.format, ShotTracker()))
 
 
 def find_cuts(

@@ -18,7 +18,7 @@ from scenivid.engine.request import Request
 from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
-from scenivid.engine.shots.detection import find_cuts, find_shots
+from scenivid.engine.shots.detection import find_cuts, find_cuts_on_host
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
@@ -52,6 +52,7 @@ class PlannedShot:
     """A digest of its settings."""
     entry: ShotEntry | None = None
     """None if it has the settings of the run."""
+    draws_faces: bool = False
     earlier: tuple[ShotStart, ...] = ()
     end: Boundary | None = None
     """If it is copied, its shots in the earlier output, and where they end."""
@@ -70,10 +71,10 @@ class ShotPlan:
         """By the first frame of each shot."""
         return {shot.cut.frame: shot.cut.lead_in for shot in self.shots}
 
-    @cached_property
-    def copied_after(self) -> set[int]:
-        """The frames that precede a copied shot."""
-        return {shot.cut.previous for shot in self.shots if shot.end}
+    @property
+    def draws_faces(self) -> bool:
+        """Whether any shot that isn't copied does."""
+        return any(shot.draws_faces and not shot.end for shot in self.shots)
 
     def spans(self, position: int, stop: int | None) -> Iterator[PlannedShot]:
         """Join the shots after source frame `position` that one chain renders, or that are all copied.
@@ -198,19 +199,25 @@ class ShotPlanner:
                 return [Cut.from_json(cut) for cut in json.loads(path.read_text(encoding="utf-8"))]
         if (self.reader.frames or 0) >= _LONG_SCAN:
             _log.info("Finding the shots in %s", self.source.name)
-        cuts = list(self._search(self.settings.start, self.settings.duration, forced))
+        with self._open(self.settings.start, self.settings.duration) as reader:
+            cuts = list(self._search(reader, forced))
         if path is not None:
             with atomic.output_errors(path.parent):
                 atomic.write_json(path, [asdict(cut) for cut in cuts])
         return cuts
 
-    def _search(
-        self, start: Fraction | None, duration: Fraction | None, forced: list[int]
-    ) -> Generator[Cut, None, None]:
-        settings = self.settings
-        with open_video(self.source, settings.decoder, start, duration, settings.reading) as reader:
-            reader.size = self.reader.size
-            yield from find_cuts(reader, settings, self.chain.backend, set(forced))
+    def _search(self, reader: VideoReader, forced: list[int]) -> Generator[Cut, None, None]:
+        reader.size = self.reader.size
+        return find_cuts(reader, self.settings, self.chain.backend, set(forced))
+
+    def _open(self, start: Fraction | None, duration: Fraction | None) -> VideoReader:
+        return open_video(self.source, self.settings.decoder, start, duration, self.settings.reading)
+
+    def _open_between(self, first: int, last: int) -> VideoReader:
+        """Open these frames, and the earlier ones that the detection needs."""
+        assert self.reader.seconds is not None
+        start = max(Fraction(0), Fraction(self.reader.seconds[max(0, first - CONTEXT_FRAMES)]) - _EPSILON_S)
+        return self._open(start, Fraction(self.reader.seconds[last]) + _EPSILON_S - start)
 
     def _assign(
         self, entries: list[tuple[int, ShotEntry]], cuts: list[Cut], forced: list[int]
@@ -243,43 +250,51 @@ class ShotPlanner:
         start, duration, seconds = self.settings.start or 0, self.settings.duration, self.reader.seconds
         assert seconds is not None
         stop = len(seconds) if duration is None else bisect_left(seconds, start + duration - _EPSILON_S)
-        frames = [frame for frame, entry in entries if entry.options]
-        before = max((frame for frame in frames if frame < first), default=first)
-        after = min((frame for frame in frames if frame >= stop), default=stop - 1)
-        low = first if self._has_cut(before, first, forced) else before
-        high = stop - 1 if self._has_cut(stop - 1, after, forced) else after
+        frames = sorted(frame for frame, _ in entries)
+        low, high = first, stop - 1
+        for frame in reversed(frames[: bisect_left(frames, first)]):
+            if self._has_cut(frame, low, forced):
+                break
+            low = frame
+        for frame in frames[bisect_left(frames, stop) :]:
+            if self._has_cut(high, frame, forced):
+                break
+            high = frame
         return [(frame, entry) for frame, entry in entries if low <= frame <= high]
 
     def _has_cut(self, first: int, last: int, forced: list[int]) -> bool:
         """Whether two frames are in different shots."""
         if first >= last:
             return False
-        assert self.reader.seconds is not None
-        start = max(Fraction(0), Fraction(self.reader.seconds[max(0, first - CONTEXT_FRAMES)]) - _EPSILON_S)
-        end = Fraction(self.reader.seconds[last]) + _EPSILON_S
-        with closing(self._search(start, end - start, forced)) as cuts:
+        with self._open_between(first, last) as reader, closing(self._search(reader, forced)) as cuts:
             return any(cut.frame > first for cut in cuts)
 
     def _are_listed_apart(self, *frames: int) -> bool:
         """Whether `scenivid shots` finds a cut between two frames. Another style may miss a faint one."""
-        return any(min(frames) < first <= max(frames) for first in self._listed_cuts)
-
-    @cached_property
-    def _listed_cuts(self) -> list[int]:
-        settings = self.settings
+        if self.journal.boundary is not None:  # the first pass has checked it
+            return True
+        first, settings = min(frames), self.settings
         default = StylizeSettings(fps=settings.fps, order=settings.order, on_error=settings.on_error)
-        return [shot.first_frame for shot in find_shots(self.source, default)]
+        with (
+            self._open_between(first, max(frames)) as reader,
+            closing(find_cuts_on_host(reader, default)) as cuts,
+        ):
+            return any(cut.frame > first for cut in cuts)
 
     def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
         run_look, weights = self._run_look, self.journal.fingerprint.settings["network"]
         lasts = [*(cut.previous for cut in cuts[1:]), None]
-        shots = [PlannedShot(cut, last, run_look) for cut, last in zip(cuts, lasts, strict=True)]
+        draws_faces = self.settings.effects.faces > 0
+        shots = [
+            PlannedShot(cut, last, run_look, None, draws_faces) for cut, last in zip(cuts, lasts, strict=True)
+        ]
         entries = {number: entry for number, entry in entries.items() if entry.options}
         looks = digest_looks(self.source, self.settings, weights, entries.values())
         for (number, entry), look in zip(entries.items(), looks, strict=True):
             if look != run_look:
-                models = self._face_models if settings_for_entry(self.settings, entry).effects.faces else []
-                shots[number] = replace(shots[number], look=digest_json([look, models]), entry=entry)
+                draws_faces = settings_for_entry(self.settings, entry).effects.faces > 0
+                digest = digest_json([look, self._face_models if draws_faces else []])
+                shots[number] = replace(shots[number], look=digest, entry=entry, draws_faces=draws_faces)
         return shots
 
     @cached_property

@@ -134,6 +134,9 @@ class FileWriter(VideoWriter):
         for pts, duration in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
             self._video.skip(pts, duration)
 
+    def skip_to(self, frames: int, ticks: Mapping[str, Any]) -> None:
+        self._ticks.restore(ticks)
+
     def copy(self, earlier: Path, times: Sequence[Fraction], ticks: Mapping[str, Any]) -> Segment:
         assert isinstance(self._video, SegmentedTrack)
         with atomic.output_errors(self._target):

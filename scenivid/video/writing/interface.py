@@ -34,6 +34,9 @@ class VideoWriter(HasBitDepth, ABC):
     def skip(self, clip: Clip | StoredClip) -> None:
         """Advance past frames that another writer encodes."""
 
+    def skip_to(self, frames: int, ticks: Mapping[str, Any]) -> None:
+        """The same up to a total of `frames`, after which `ticks` is known."""
+
     def copy(self, earlier: Path, times: Sequence[Fraction], ticks: Mapping[str, Any]) -> Segment:
         """Take the next frames from an output with the same settings, in which they are whole segments.
 

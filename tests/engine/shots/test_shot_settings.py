@@ -17,7 +17,10 @@ from small_runs import read_array
 from scenivid import ConfigError, ScenividError, StylizeSettings, frames, list_shots, stylize
 from scenivid.cli import cli
 from scenivid.engine import session
+from scenivid.engine.shots import plan
+from scenivid.engine.shots.detection import find_cuts
 from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
 from scenivid.stages.shots import SegmentLengths
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full")
@@ -52,6 +55,19 @@ def test_the_printed_file_has_each_shot_and_changes_nothing(video):
         assert plain.read_bytes() == with_file.read_bytes()
 
 
+def test_a_listed_cut_that_a_run_misses_is_checked_without_listing_all_again(video, monkeypatch):
+    frames_read, find = [], plan.find_cuts_on_host
+
+    def count(reader, settings):
+        frames_read.append(reader.frames)
+        return find(reader, settings)
+
+    monkeypatch.setattr(plan, "find_cuts", lambda *arguments: iter([*find_cuts(*arguments)][:-1]))
+    monkeypatch.setattr(plan, "find_cuts_on_host", count)
+    render(video, "out.mkv", shots=[{"at": f"{first}f"} for first, _ in DETECTED])
+    assert frames_read == [CONTEXT_FRAMES + 9]
+
+
 @pytest.mark.parametrize("options", [{"exposure": 0.5}, {"style": "none"}, {"twos": True}, {"style": "ink"}])
 def test_an_entry_gives_its_shot_the_frames_of_a_run_with_its_options(video, options):
     plain, whole = render(video, "plain.mkv"), render(video, "whole.mkv", **options)
@@ -81,6 +97,25 @@ def test_an_entry_applies_to_an_excerpt_that_shows_its_shot(video, at, expected)
     excerpt = replace(LOSSLESS, start="20f", end="33f")
     result = render(video, "result.mkv", excerpt, shots=[{"at": at, "exposure": 1}])
     assert changed_frames(render(video, "plain.mkv", excerpt), result) == list(expected)
+
+
+@pytest.mark.parametrize("times", [("10f", "12f"), ("34f", "36f")])
+def test_two_entries_outside_an_excerpt_are_refused_if_it_shows_their_shot(video, times):
+    with pytest.raises(ConfigError, match="same shot as entry 1"):
+        render(video, "out.mkv", start="20f", end="33f", shots=[{"at": at, "exposure": 1} for at in times])
+
+
+def test_a_chain_closes_its_own_readers_after_its_shots(video, monkeypatch):
+    events, build = [], session.build
+
+    def build_with_reader(request):
+        events.append("opened")
+        request.reader.companions.callback(events.append, "closed")
+        return build(request)
+
+    monkeypatch.setattr(session, "build", build_with_reader)
+    render(video, "out.mkv", shots=[{"at": "20f", "exposure": 1}])
+    assert events[-4:] == ["opened", "closed"] * 2
 
 
 @pytest.mark.parametrize("style", ["cel", "none"])

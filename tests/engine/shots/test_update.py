@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import av
 import numpy as np
@@ -13,11 +14,14 @@ from shots_clip import LENGTHS, make_video
 from small_runs import Stop, read_array
 
 from scenivid import OutputError, StylizeSettings, stylize
+from scenivid.anime.survey import Survey
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import session
+from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.shots import record
 from scenivid.stages.shots import SegmentLengths
+from scenivid.weights.wheel import FACES
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full")
 BRIGHTER = replace(CEL, shots=[{"at": "20f", "exposure": 0.5}])
@@ -199,7 +203,8 @@ def test_the_record_names_no_file(video, tmp_path):
     assert "secret" not in text and tmp_path.name not in text
 
 
-def test_an_update_reads_only_the_changed_shot(video, output, monkeypatch):
+@pytest.mark.parametrize("passes", [1, 2])
+def test_an_update_reads_only_the_changed_shot(video, output, monkeypatch, passes):
     frames, read = [], session.ColourConversion.read
 
     def count(*arguments):
@@ -208,8 +213,31 @@ def test_an_update_reads_only_the_changed_shot(video, output, monkeypatch):
             yield clip
 
     monkeypatch.setattr(session.ColourConversion, "read", count)
-    stylize(video, output, BRIGHTER, update=True)
-    assert len(frames) == CHANGED + 2  # a frame on each side
+    if passes == 1:
+        stylize(video, output, BRIGHTER, update=True)
+    else:  # a pool first looks for the places at which to split it
+        stylize_in_parts(video, output, replace(BRIGHTER, update=True), InlinePool())
+    assert len(frames) == passes * (CHANGED + 2)  # a frame on each side
+
+
+@pytest.mark.parametrize("name", ["out.mp4", "out"])
+def test_workers_share_the_changed_shots(video, name):
+    stylize(video, output := video.with_name(name), CEL)
+    settings = replace(CEL, shots=[{"at": at, "exposure": 1} for at in ("0f", "28f", "40f")])
+    report = stylize_in_parts(video, output, replace(settings, update=True), InlinePool())
+    assert (report.settings["parts"], report.frames_copied) == (3, CHANGED + LENGTHS[4])
+    check_fresh(video, output, settings)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
+def test_an_update_surveys_the_people_only_if_it_draws_faces(video, monkeypatch):
+    surveys = Mock(return_value=Survey())
+    monkeypatch.setattr(Surveyor, "advance", surveys)
+    settings = replace(CEL, faces="anime", update=True, end="12f")
+    for entry, count in ({}, 1), ({"faces": "keep"}, 1), ({"exposure": 1}, 2):
+        stylize(video, video.with_name("out.mp4"), settings, shots=[{"at": "10f", **entry}])
+        assert surveys.call_count == count
 
 
 @pytest.mark.torch
@@ -223,4 +251,6 @@ def test_shots_are_set_and_updated_on_the_simulated_device(video, monkeypatch):
         stylize(video, output := video.with_name("out.mp4"), run)
         report = stylize(video, output, settings, update=True)
         check_fresh(video, output, settings)
+        stylize_in_parts(video, output, replace(run, update=True), InlinePool())
+        check_fresh(video, output, run)
     assert (report.settings["device"], report.frames_copied) == ("cuda", UNCHANGED - LENGTHS[3])

@@ -84,8 +84,10 @@ class SequenceWriter(VideoWriter):
         """Whether a stopped run has written some frames, perhaps with their EXIF location."""
 
     def skip(self, clip: Clip | StoredClip) -> None:
-        self._count += len(clip)
-        self._segment_start = self._count
+        self.skip_to(self._count + len(clip), {})
+
+    def skip_to(self, frames: int, ticks: Mapping[str, Any]) -> None:
+        self._count = self._segment_start = frames
 
     def end_piece(self) -> Segment | None:
         with atomic.output_errors(self._target):
