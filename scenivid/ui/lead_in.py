@@ -11,7 +11,7 @@ import time
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from math import ceil, floor, inf
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +30,8 @@ from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
-from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at, with_tone_map
+from scenivid.ui.cuts import CUT_HISTORY, STEP_S, find_last_cut
+from scenivid.ui.sources import SourceFile, open_at, with_tone_map
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.colour_tags import FULL, MATRIX_TAGS, output_tags
 from scenivid.video.reading.reader import VideoReader
@@ -41,9 +42,6 @@ _CHECKPOINTS_PER_KEY = 16
 """Those of one source and its settings. They are spread evenly, so that scrubbing back repeats little."""
 _SURVEYS = 4
 """Surveys of sources that stay in memory."""
-_CUT_SEARCH_S = 2.5
-"""Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search. It divides the
-five seconds that the timeline searches at a time, so that those frames aren't decoded again."""
 _Key = tuple[Path, *tuple[Hashable, ...]]
 """Identifies a source, whose path comes first, and the settings."""
 
@@ -195,7 +193,9 @@ class LeadIn:
     ) -> _Checkpoint | None:
         """Continue from `last`, or from a later cut; None if the search for that cut took all the time."""
         start = last.time_s if last else request.settings.start or Fraction(0)
-        if (cut_s := _last_cut(source, start, time_s, deadline)) is None:
+        is_near = time_s - start <= STEP_S  # a search would save little
+        cut_s = start if is_near else find_last_cut(source, start, time_s, deadline)
+        if cut_s is None:
             return None
         if (before_cut := cut_s - CUT_HISTORY / Fraction(source.rate_hz)) > start:
             start = before_cut
@@ -251,16 +251,3 @@ def _read_as_run(
     tags = output_tags(reader.info.color, "yuv420p")
     layout = Layout(MATRIX_TAGS[tags.matrix], tags.color_range == FULL)
     return replace(request, stored=layout), reader.stored_clips(1)
-
-
-def _last_cut(source: SourceFile, start: Fraction, end: Fraction, deadline: float) -> Fraction | None:
-    """The time of the last cut up to `end`, or else `start`; None if the deadline passes first."""
-    if end - start <= _CUT_SEARCH_S:
-        return start
-    for index in reversed(range(floor(start / _CUT_SEARCH_S), ceil(end / _CUT_SEARCH_S))):
-        if time.monotonic() > deadline:
-            return None
-        found = cuts_between(source, index * _CUT_SEARCH_S, (index + 1) * _CUT_SEARCH_S)
-        if cuts := [cut for cut in found if start < cut <= round(float(end), 6)]:
-            return Fraction(cuts[-1])
-    return start

@@ -10,13 +10,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.shots.entries import errors_at, read_entries
-from scenivid.errors import ConfigError, InputError
+from scenivid.errors import InputError
 from scenivid.machine.paths import cached_by_file
-from scenivid.stages.analyse.cuts import CutDetector
-from scenivid.ui.choices import Choices, exact_time
+from scenivid.ui.choices import Choices
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
-from scenivid.video.frame_clock import FrameClock
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
@@ -25,10 +22,6 @@ from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.transparency import is_transparent
 
 PART = ".part"
-MAX_CUT_SEARCH_S = 30.0
-"""Seconds that one request may search for scene cuts."""
-CUT_HISTORY = 6
-"""Frames before the range that the cut detector sees, since it compares each frame with the last few."""
 _HEIF_SUFFIXES = (".heic", ".heif", ".avif")
 """Suffixes of images that are decoded as one-frame videos."""
 _DEFAULT_READING = ReadSettings()
@@ -77,14 +70,6 @@ class SourceFile:
         ):
             return choices
         return replace(choices, format="mov-prores" if self.hdr and choices.hdr == "keep" else "webm")
-
-    def check_shot_times(self, choices: Choices) -> None:
-        """Refuse an entry of `shots` that is beyond the end. Only a run can tell that two share a shot."""
-        clock = FrameClock(self.path, self.reading, self.title)
-        for entry in read_entries(choices.shots) or ():
-            with errors_at(entry.place):
-                if self.duration is not None and clock.seconds(entry.at) >= self.duration:
-                    raise ConfigError(f"the time is beyond the end of {self.title} ({self.duration:.3f} s)")
 
     def find_poster_time(self) -> float:
         """As `poster_at`, and 0 for an image."""
@@ -219,40 +204,3 @@ def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
         if not folder.is_dir():
             raise InputError(f"{folder}: no such folder")
     return tuple(folder.resolve() for folder in folders)
-
-
-def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
-    """Return the times of the frames that begin a new shot, with `start` < time <= `end`.
-
-    Raises:
-        ConfigError: the range is empty or longer than `MAX_CUT_SEARCH_S`.
-        InputError: the source can't be read there.
-    """
-    if not 0 < end - start <= MAX_CUT_SEARCH_S:
-        raise ConfigError(f"end must be after start, by at most {MAX_CUT_SEARCH_S:g} seconds")
-    if source.still or (source.duration is not None and start >= source.duration):
-        return []
-    searched = _searched_ranges(source.path).setdefault(source.reading, {})
-    for (first, last), cuts in searched.copy().items():  # other threads add to it
-        if first <= start and end <= last:
-            return [time for time in cuts if start < time <= end]
-    return searched.setdefault((start, end), _search_cuts(source, start, end))
-
-
-@cached_by_file
-def _searched_ranges(path: Path) -> dict[ReadSettings, dict[tuple[float, float], list[float]]]:
-    """For each way of reading a file, the cuts in each range that has been searched; the caller fills it."""
-    return {}
-
-
-def _search_cuts(source: SourceFile, start: float, end: float) -> list[float]:
-    frame_s = 1 / max(source.rate_hz, 1.0)
-    first = max(0.0, start - CUT_HISTORY * frame_s)
-    detector, times = CutDetector(), []
-    with open_at(source, exact_time(first)) as reader:
-        for clip in reader.clips(1):
-            if (time := round(float(clip.pts[0] - reader.info.start), 6)) > end:
-                break
-            if detector.cuts(clip)[0]:
-                times.append(time)
-    return [time for time in times[1:] if time > start]  # the first frame always begins a shot

@@ -16,7 +16,7 @@ expect = sync_api.expect
 @pytest.fixture
 def clip(tmp_path, monkeypatch):
     """Three shots of half a second."""
-    monkeypatch.setattr("scenivid.ui.sources._search_cuts", lambda *_: [0.5, 1.0])
+    monkeypatch.setattr("scenivid.ui.cuts._search_cuts", lambda *_: [0.5, 1.0])
     return h264_clip(tmp_path / "a.mp4", frames=36)
 
 

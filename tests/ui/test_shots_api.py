@@ -65,6 +65,31 @@ def test_an_invalid_entry_is_refused_with_its_place(client, source, entry, messa
     assert message in answer.json()["error"] and client.get("/api/jobs").json() == []
 
 
+@pytest.mark.parametrize(
+    ("first", "second", "is_refused"),
+    [
+        ({"at": "6f", "exposure": 1}, {"at": 0.9}, True),
+        ({"at": 0.5}, {"at": "12f", "cut": True}, True),
+        ({"at": "5f", "exposure": 1}, {"at": "6f", "exposure": 2}, False),
+        ({"at": "6f", "exposure": 1}, {"at": 0.9, "cut": True}, False),
+        ({"at": "6f"}, {"at": 0.9}, False),  # only the run knows whether `scenivid shots` lists both
+    ],
+)
+def test_two_entries_for_one_shot_are_refused_at_once(client, tmp_path, first, second, is_refused):
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=24, black=6))
+    answer = client.post("/api/jobs", json={"source": source, "shots": [first, second]})
+    assert answer.status_code == (422 if is_refused else 201)
+    if is_refused:
+        places = f"entry 2 (at {second['at']}): this is the same shot as entry 1 (at {first['at']})"
+        assert places in answer.json()["error"] and client.get("/api/jobs").json() == []
+
+
+def test_entries_whose_cuts_take_long_to_find_are_left_to_the_run(client, source, monkeypatch):
+    monkeypatch.setattr("scenivid.ui.cuts._CHECK_WAIT_S", -1)
+    shots = [{"at": at, "exposure": 1} for at in (0, 0.5)]
+    assert client.post("/api/jobs", json={"source": source, "shots": shots}).status_code == 201
+
+
 @pytest.mark.parametrize("key", ["style", "sky", "mask", "like", "style-image", "style_predictor", None])
 def test_shots_can_name_no_file_of_the_server(client, source, tmp_path, key):
     def error(path):
@@ -116,5 +141,5 @@ def test_a_changed_shot_is_rendered_and_the_rest_is_copied_from_a_result_that_st
         after = frames(second)
         assert second["frames_copied"] == 6 and np.array_equal(frames(first), before)
         assert np.array_equal(after[:6], before[:6]) and after[6:].mean() < before[6:].mean() - 10
-        twice = render(client, source, wait_for, shots=[{"at": at, "exposure": 1} for at in ("7f", "8f")])
+        twice = render(client, source, wait_for, shots=[{"at": "7f"}, {"at": "8f"}])
         assert twice["error"].startswith("shots.toml: entry 2 (at 8f)")

@@ -16,6 +16,7 @@ from scenivid.ui.api.messages import JOB_OPTIONS, Body, JobBody, User, inline_fi
 from scenivid.ui.api.times import resolve_request
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
+from scenivid.ui.cuts import check_shot_times
 from scenivid.ui.estimate import estimate, output_size
 from scenivid.ui.export_preview import preview_export
 from scenivid.ui.images import poster
@@ -54,7 +55,7 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
     def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
         choices, source = body.choices(is_job=True), service.sources.find(user, body.source)
         if choices.shots:  # config.toml may change its frame rate
-            service.sources.find(user, body.source, choices).check_shot_times(choices)
+            check_shot_times(service.sources.find(user, body.source, choices), choices)
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 

@@ -38,8 +38,8 @@ from scenivid.ui.api.messages import (
 from scenivid.ui.api.times import resolve_request
 from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
+from scenivid.ui.cuts import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.ui.service import UiService
-from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders
 from scenivid.ui.work.background import BackgroundTask
