@@ -16,6 +16,7 @@ import {
   backend,
   type Clip,
   clip,
+  editsShot,
   failure,
   isBusy,
   job,
@@ -60,7 +61,7 @@ let awaited: number | undefined;
 
 function watch(): void {
   stop();
-  [awaited, following.value, failure.value] = [clip.value?.key, true, null];
+  [awaited, following.value, failure.value] = [clip.value?.key, !editsShot.value, null];
   choosingFaces.value = false;
   lastChanged.value = inspected.value = null;
 }

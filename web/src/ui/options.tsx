@@ -19,6 +19,7 @@ import {
   currentKey,
   inertOptions,
   inheritedRecognition,
+  isFindingShot,
   lastChanged,
   editedOptions,
   editsShot,
@@ -37,7 +38,7 @@ import {
   trip,
   updateClip,
 } from "./state.ts";
-import { isFindingShot, setLook, shotName, ShotSwitch } from "./shots.tsx";
+import { setLook, shotName, ShotSwitch } from "./shots.tsx";
 import { RANGES, SHOT_OPTIONS, STYLE_OPTIONS } from "./style-options.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
@@ -119,7 +120,7 @@ export function Sidebar() {
   return (
     <div class="options" ref={box}>
       <ShotSwitch />
-      <fieldset disabled={isFindingShot()}>
+      <fieldset disabled={isFindingShot.value}>
         <Styles />
         <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>
           {t("options")}

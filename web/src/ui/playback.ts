@@ -1,6 +1,20 @@
 /** What the stage shows at the playhead, and the commands that move the playhead. */
 import { batch, computed, effect, signal } from "@preact/signals";
-import { backend, cameraOpen, compared, frame, isBusy, job, options, playing, rangeOf, source } from "./state.ts";
+import {
+  backend,
+  cameraOpen,
+  compared,
+  editsShot,
+  frame,
+  isBusy,
+  isFindingShot,
+  job,
+  options,
+  playing,
+  rangeOf,
+  shot,
+  source,
+} from "./state.ts";
 
 /** The motion preview: its first frame, and how many frames are ready. */
 export const motion = signal<{ first: number; count: number } | null>(null);
@@ -56,10 +70,13 @@ export function inspect(image: string | null, index: number): void {
 
 export const canPlay = () => job.value?.state === "done" || Boolean(backend.preview);
 
+/** While the user edits one shot, it begins there, since that is what they want to check. */
 export function playResult(): void {
+  const [first, end] = rangeOf(job.value!.options, source.value!),
+    isAtShot = editsShot.value && within(frame.value, [first, end]) && !isFindingShot.value;
   batch(() => {
     [compared.value, motion.value] = [null, null];
-    frame.value = rangeOf(job.value!.options, source.value!)[0];
+    frame.value = isAtShot ? Math.max(first, shot.value!.first) : first;
   });
   playing.value = !source.value!.isImage;
 }

@@ -49,7 +49,8 @@ function Card({ job }: { job: Job }) {
     source: { isImage },
   } = job;
   const title = titleOf(job),
-    keyframes = job.options.painted && t("keyframe_count", { n: job.options.painted.length });
+    keyframes = job.options.painted && t("keyframe_count", { n: job.options.painted.length }),
+    shots = job.options.shots && t("shot_count", { n: job.options.shots.length });
   const error = useSignal<Failure | null>(null);
   /** Errors belong on the card: the stage may be out of sight. */
   const attempt = (action: () => Promise<unknown>) => (
@@ -92,7 +93,9 @@ function Card({ job }: { job: Job }) {
       <div class="panel">
         <p>
           <strong>{title}</strong>{" "}
-          <span class="quiet">{[styleName(job.options.style), keyframes, ...facts].filter(Boolean).join(" · ")}</span>
+          <span class="quiet">
+            {[styleName(job.options.style), keyframes, shots, ...facts].filter(Boolean).join(" · ")}
+          </span>
         </p>
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
         <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />

@@ -3,14 +3,15 @@ import { batch } from "@preact/signals";
 import { useLatest } from "./async.ts";
 import type { Options, ShotOptions, Source } from "./backend.ts";
 import { Button, Choice } from "./controls.tsx";
-import { addCuts, CHUNK_S, chunkOf, entryOf, frameAt, shotAt } from "./cuts.ts";
-import { t } from "./i18n.ts";
-import { motion, seek } from "./playback.ts";
+import { addCuts, CHUNK_S, chunkOf, entryOf, frameAt, type Shot, shotAt } from "./cuts.ts";
+import { t, timecode } from "./i18n.ts";
+import { motion, restingFrame, seek } from "./playback.ts";
 import {
   backend,
   editsShot,
   frame,
   isBusy,
+  isFindingShot,
   jobs,
   lastChanged,
   options,
@@ -30,37 +31,39 @@ import {
   trimTo,
 } from "./state.ts";
 import { SHOT_OPTIONS } from "./style-options.ts";
-import { inBackground } from "./thumbnail.tsx";
+import { waitForStage } from "./thumbnail.tsx";
+import { shown } from "./wipe.tsx";
 
-/** Seconds from the start that are searched for cuts even if no shot needs them. */
+/** Seconds around the playhead that are searched for cuts even if no shot needs them. */
 const SEARCH_LIMIT_S = 600;
 
-/** The chunk that is nearest to a frame, of those that its shot still needs. */
-function nextChunk(index: number, of: Source): number | undefined {
-  const distance = (chunk: number) => Math.abs(chunk - chunkOf(index, of));
-  return shotAt(shots.value, index)?.unsearched.toSorted((one, other) => distance(one) - distance(other))[0];
+const distanceS = (chunk: number, index: number, of: Source) => Math.abs(chunk - chunkOf(index, of)) * CHUNK_S;
+
+/** The chunk that is nearest to a frame, of those that these shots still need. */
+function nextChunk(among: Shot[], index: number, of: Source): number | undefined {
+  const chunks = among.flatMap(one => one.unsearched);
+  return chunks.sort((one, other) => distanceS(one, index, of) - distanceS(other, index, of))[0];
 }
 
-/** Finds the shot at the playhead if it may have options, then the others that have some, and then all, while nothing renders. */
+/** Finds the shot at the playhead if it may have options, then the others that have some, and then all, while the stage is idle. */
 export function CutSearch({ of }: { of: Source }) {
+  const neededBy = (index: number) => nextChunk([shotAt(shots.value, index) ?? shot.value!], index, of);
   const edited = shotEntries.value.map(entry => frameAt(entry, of));
-  const urgent = editsShot.value || edited.length ? nextChunk(frame.value, of) : undefined;
-  const isIdle = !jobs.value.some(isBusy) && !motion.value;
-  const remaining = shots.value.flatMap(one => one.unsearched).find(chunk => chunk * CHUNK_S < SEARCH_LIMIT_S);
+  const urgent = editsShot.value || edited.length ? neededBy(frame.value) : undefined;
+  const isIdle = !jobs.value.some(isBusy) && !motion.value && shown.value?.of === of.id;
+  const nearest = nextChunk(shots.value, restingFrame.value, of),
+    isNear = nearest !== undefined && distanceS(nearest, restingFrame.value, of) < SEARCH_LIMIT_S;
   const chunk =
-    urgent ??
-    edited.map(index => nextChunk(index, of)).find(one => one !== undefined) ??
-    (isIdle ? remaining : undefined);
+    urgent ?? edited.map(neededBy).find(one => one !== undefined) ?? (isIdle && isNear ? nearest : undefined);
   useLatest(
     async signal => {
       if (chunk === undefined) return;
       const search = async () => addCuts(of, chunk, await backend.cuts!(of, chunk * CHUNK_S, (chunk + 1) * CHUNK_S));
       if (urgent !== undefined) return search();
-      await inBackground(signal, async () => {}); // thumbnails first
+      await waitForStage(signal);
       if (!signal.aborted) await search().catch(() => {});
     },
     [of.id, chunk, urgent, revision.value],
-    chunk === 0 && urgent === undefined ? 500 : 0,
   );
   return null;
 }
@@ -99,13 +102,12 @@ export function untilOptionsChange(values: Options, of: Source): Options {
   return next && next.first < end ? { ...values, ...trimTo(first, next.first, of) } : values;
 }
 
-export const isFindingShot = () => editsShot.value && shot.value!.unsearched.length > 0;
-
-/** A shot's number is known once all earlier ones are. */
+/** A shot's number is known once all earlier ones are. Until then, its start names it. */
 export function shotName(): string {
-  const { number } = shot.value!;
-  if (isFindingShot()) return t("shot_finding");
-  return shots.value.slice(0, number).some(one => one.unsearched.length) ? t("shot_this") : t("shot_n", { n: number });
+  const { number, first } = shot.value!;
+  if (isFindingShot.value) return t("shot_finding");
+  const isCounted = shots.value.slice(0, number).every(one => !one.unsearched.length);
+  return isCounted ? t("shot_n", { n: number }) : timecode(first, source.value!.rate);
 }
 
 export function ShotSwitch() {
@@ -141,8 +143,14 @@ export function ShotSwitch() {
             {step("next", current.end)}
           </span>
           {/* It is always there, so that the first change doesn't move the slider that makes it. */}
-          <Button disabled={!shotEntry.value} onClick={() => reset(otherEntries())}>
-            {t("shot_reset")}
+          <Button
+            class="chip reset"
+            icon="reset"
+            label={t("shot_reset")}
+            disabled={!shotEntry.value}
+            onClick={() => reset(otherEntries())}
+          >
+            <span class="wide">{t("shot_reset_short")}</span>
           </Button>
         </>
       ) : (

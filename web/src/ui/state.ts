@@ -172,6 +172,7 @@ export const shotEntries = computed(() => (takesShots.value && clip.value!.shots
 export const shots = computed(() => (source.value ? listShots(source.value, shotEntries.value) : []));
 /** The shot at the playhead, and its own options. */
 export const shot = computed(() => shotAt(shots.value, frame.value) ?? shots.value.at(-1));
+export const isFindingShot = computed(() => editsShot.value && shot.value!.unsearched.length > 0);
 export const shotEntry = computed(() => source.value && entryOf(shot.value, shotEntries.value, source.value));
 const shotOptions = computed<Options>(() => {
   const video = { ...options.value, shots: null };

@@ -17,10 +17,14 @@ const CAMERA_PX = 180;
 const PORTRAIT_RADII = 3.4;
 let queue: Promise<unknown> = Promise.resolve();
 
+export async function waitForStage(signal: AbortSignal): Promise<void> {
+  while (!signal.aborted && (rendering.value || motion.value?.count === 0)) await sleep(RETRY_MS);
+}
+
 /** Runs `work` after the stage's image and all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
 export function inBackground(signal: AbortSignal, work: () => Promise<unknown>): Promise<unknown> {
   async function attempt() {
-    while (!signal.aborted && (rendering.value || motion.value?.count === 0)) await sleep(RETRY_MS);
+    await waitForStage(signal);
     return signal.aborted || work();
   }
   return (queue = queue

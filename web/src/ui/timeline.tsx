@@ -88,13 +88,17 @@ function Filmstrip({ of }: { of: Source }) {
       Math.ceil((box.current!.clientWidth / STRIP_HEIGHT_PX) * (of.height / of.width)),
     );
   }, []);
-  const frames = Array.from({ length: count.value }, (_, index) =>
-    Math.floor(((index + 0.5) * of.frames) / count.value),
-  );
+  // If each shot can have a thumbnail, none spans a cut, so a click selects the shot that it shows.
+  const showsShots = shots.value.length <= MOST_THUMBNAILS && shots.value.every(one => !one.unsearched.length);
+  const cells = (showsShots ? shots.value : [{ first: 0, end: of.frames }]).flatMap(({ first, end }) => {
+    const parts = count.value && Math.max(1, Math.round((count.value * (end - first)) / of.frames)),
+      length = (end - first) / parts;
+    return Array.from({ length: parts }, (_, part) => ({ length, middle: Math.floor(first + (part + 0.5) * length) }));
+  });
   return (
-    <div class="filmstrip" ref={box}>
-      {frames.map(index => (
-        <Thumbnail of={of} frame={index} />
+    <div class="filmstrip" ref={box} style={`grid-template-columns:${cells.map(one => `${one.length}fr`).join(" ")}`}>
+      {cells.map(({ middle }) => (
+        <Thumbnail of={of} frame={middle} />
       ))}
     </div>
   );
