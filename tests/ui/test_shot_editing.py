@@ -122,3 +122,38 @@ def test_200_shots_can_be_stepped_through_before_all_are_found_in_every_language
     page.get_by_role("button", name="Reset all shots: 2").press("Enter")
     expect(page.locator(".mark_shot")).to_have_count(0)
     expect(page.get_by_role("radio", name="All shots")).to_be_focused()
+
+
+def test_a_repair_plays_from_its_shot_and_its_result_says_that_a_shot_has_changed(visit, clip):
+    page = visit()
+    bring(page, clip)
+    click_timeline(page, 0.9)
+    page.get_by_role("radio", name="This shot").check()
+    page.get_by_role("radio", name="scene", exact=True).check()
+    page.route("**/api/jobs/*/views", lambda route: None)  # so that the playhead stays where playback begins
+    paint(page)
+    expect(page.get_by_label("Frame", exact=True)).to_have_value("24")
+    expect(page.locator(".results .card")).to_contain_text("changed shots: 1")
+
+
+def test_cuts_are_found_before_the_thumbnails_of_which_none_spans_a_cut(page, tmp_path, monkeypatch):
+    def hold_thumbnails(route):
+        if not route.request.post_data_json.get("thumbnail"):
+            route.continue_()
+
+    monkeypatch.setattr("scenivid.ui.cuts._search_cuts", lambda _, start, end: [start + 1.25])
+    page.route("**/api/stills", hold_thumbnails)
+    bring(page, h264_clip(tmp_path / "a.mp4", frames=24 * 12))
+    expect(page.locator(".mark_cut")).to_have_count(3)
+    edges = [cell.bounding_box()["x"] for cell in page.locator(".filmstrip canvas").all()]
+    for mark in page.locator(".mark_cut").all():
+        box = mark.bounding_box()
+        assert min(abs(edge - box["x"] - box["width"] / 2) for edge in edges) < 1
+
+
+def test_choosing_a_shot_moves_no_option(page, clip):
+    bring(page, clip)
+    height = page.locator(".shot-switch").bounding_box()["height"]
+    page.get_by_role("radio", name="This shot").check()
+    page.locator(".shot-switch [role=status]").evaluate("label => (label.textContent = 'Finding cuts…')")
+    assert page.locator(".shot-switch").bounding_box()["height"] == height
