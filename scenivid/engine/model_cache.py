@@ -19,6 +19,8 @@ from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import find_local
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import load_style
+from scenivid.video.open import VideoScan, scan_video
+from scenivid.video.reading.damage import FileState
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
@@ -42,6 +44,7 @@ class ModelCache:
     def __init__(self, capacity: int = 6) -> None:
         self._capacity = capacity
         self._entries: dict[tuple[object, ...], object] = {}
+        self._last_scan: tuple[object, VideoScan | None] = None, None
 
     def open(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
         """As `load_style`, with its errors. With `--precision auto`, all jobs of a batch use the same one."""
@@ -93,6 +96,13 @@ class ModelCache:
             for unused in sizes[: max(len(sizes) + 1 - _SIZES_PER_STYLE, 0)]:
                 del self._entries[unused]
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
+
+    def scan(self, source: Path, reading: ReadSettings) -> VideoScan | None:
+        """As `scan_video`, which reads the whole file. The last result is kept for the next seek."""
+        key = source, FileState.of(source), reading
+        if self._last_scan[0] != key:
+            self._last_scan = key, scan_video(source, reading)
+        return self._last_scan[1]
 
     def face_path(
         self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None, extras: Collection[str]

@@ -44,7 +44,7 @@ from scenivid.stages.shots import TRACKER_NAME, Cut, States
 from scenivid.stages.stylize.fetch import Fetch
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.open import open_video
+from scenivid.video.open import open_scanned, open_video
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
@@ -85,6 +85,7 @@ class Session:
         """The basis of the entries' settings, for which 'auto' may mean something else."""
         self._journal, self._source, self._earlier = journal, source, earlier
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
+        self._cache = cache or ModelCache()
         self._outcomes = Outcomes()
         self._earlier_notes: tuple[str, ...] = ()
         self._done = self.frames_copied = 0
@@ -111,7 +112,7 @@ class Session:
             reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
             check_alpha_kept(output, settings, self.writer.notes)
-            self._request = self._make_request(reader, output, stylizer, prestylized, cache or ModelCache())
+            self._request = self._make_request(reader, output, stylizer, prestylized)
             if settings.shots and is_standard_output(output):  # the chains share one survey
                 job_folder = Path(stack.enter_context(TemporaryDirectory()))
                 self._request = replace(self._request, job_folder=job_folder)
@@ -156,8 +157,9 @@ class Session:
     def check_entries(self) -> None:
         """Load what the entries of `--shots` need, so that their errors precede the first frame."""
         spans = () if self._plan is None else self._plan.spans(self._position, None)
-        for span in {span.look: span for span in spans if span.entry and not span.end}.values():
-            self._build_for(span.entry)
+        for entry in {span.look: span.look.entry for span in spans if not span.end}.values():
+            if entry is not None:
+                self._build_for(entry)
 
     def stylize(self, max_frames: int | None = None, progress: Progress | None = None) -> int:
         """Stylize up to `max_frames` more frames, and return the number of frames finished by all passes."""
@@ -230,7 +232,7 @@ class Session:
                 if span.last is not None and self._done != stop:
                     self._supply.seek(span.end)
                 continue
-            chain = self._build_for(span.entry)
+            chain = self._build_for(span.look.entry)
             if self._position > span.cut.previous:
                 chain.restore(self._journal.load_states())
             self._render(chain, span.last, stop, progress)
@@ -239,10 +241,8 @@ class Session:
 
     def _render(self, chain: Chain, last: int | None, stop: int | None, progress: Progress | None) -> None:
         """Stylize up to the source's frame `last`, but only until the output has `stop` frames."""
-        if (
-            not (chain.backend.shots.splits_at_cuts and self.writer.restartable)
-            or self._reader.seconds is None
-        ):
+        is_split = chain.backend.shots.splits_at_cuts and self.writer.restartable
+        if not is_split or self._reader.seconds is None:
             self._journal.shots = None
         with self._run_chain(chain, last, stop) as batches:
             for batch in batches:
@@ -310,16 +310,12 @@ class Session:
             release_memory()
 
     def _open_reader(self, seek_to: Fraction | None) -> VideoReader:
-        settings = self._settings
-        return open_video(
-            self._source,
-            settings.decoder,
-            settings.start,
-            settings.duration,
-            self._read_settings,
-            seek_to,
-            batches=str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate),
-        )
+        settings, reading = self._settings, self._read_settings
+        start, duration = settings.start, settings.duration
+        batches = str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate)
+        if seek_to is not None and not batches and (scan := self._cache.scan(self._source, reading)):
+            return open_scanned(scan, start, seek_to, reading, duration, settings.decoder)
+        return open_video(self._source, settings.decoder, start, duration, reading, seek_to, batches=batches)
 
     def _open_writer(self, output: Path) -> VideoWriter:
         settings = self._settings
@@ -345,7 +341,6 @@ class Session:
         output: Path,
         stylizer: Stylizer | None,
         prestylized: PrestylizedReader | None,
-        cache: ModelCache,
     ) -> Request:
         format = self._format
         needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
@@ -360,7 +355,7 @@ class Session:
             stored=self.writer.stored if reader.stores and not needs_rgb else None,
             output_layout=None if format.needs_rgb else self.writer.stored,
             segment_lengths=segment_lengths(format.info.rate_hz),
-            model_cache=cache,
+            model_cache=self._cache,
             notes=self._notes,
             reader=reader,
             layer_alone=format.layer_alone,

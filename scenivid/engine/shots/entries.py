@@ -41,6 +41,12 @@ class ShotEntry:
     def has_effect(self) -> bool:
         return self.cut or bool(self.options)
 
+    @property
+    def look_key(self) -> str:
+        """Entries with the same key give the same settings. A point defaults to the time of its entry."""
+        has_points = any(name in self.options for name in _POINT_CHECKS)
+        return repr((self.options, self.at if has_points else None))
+
     def as_json(self) -> dict[str, Any]:
         """The entry as `read_entries` takes it."""
         return {"at": self.time_text, "cut": self.cut, **self.options}

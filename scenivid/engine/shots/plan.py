@@ -7,7 +7,7 @@ import logging
 from bisect import bisect_left, bisect_right
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
 from functools import cached_property
 from itertools import groupby
@@ -28,7 +28,7 @@ from scenivid.machine import atomic
 from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
 from scenivid.stages.shots import Cut, LeadIn
 from scenivid.video.frame_clock import FrameClock
-from scenivid.video.open import open_video
+from scenivid.video.open import VideoScan, open_scanned, open_video
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 
@@ -42,17 +42,23 @@ _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
+class ShotLook:
+    """The settings of some shots."""
+
+    digest: str
+    draws_faces: bool
+    entry: ShotEntry | None = field(default=None, compare=False)
+    """An entry that gives these settings; None for those of the run."""
+
+
+@dataclass(frozen=True)
 class PlannedShot:
     """One shot of a run, or consecutive ones that are treated alike."""
 
     cut: Cut
     last: int | None
     """Index of its last frame in the source; None at the end of the run."""
-    look: str
-    """A digest of its settings."""
-    entry: ShotEntry | None = None
-    """None if it has the settings of the run."""
-    draws_faces: bool = False
+    look: ShotLook
     earlier: tuple[ShotStart, ...] = ()
     end: Boundary | None = None
     """If it is copied, its shots in the earlier output, and where they end."""
@@ -74,7 +80,7 @@ class ShotPlan:
     @property
     def draws_faces(self) -> bool:
         """Whether any shot that isn't copied does."""
-        return any(shot.draws_faces and not shot.end for shot in self.shots)
+        return any(shot.look.draws_faces and not shot.end for shot in self.shots)
 
     def spans(self, position: int, stop: int | None) -> Iterator[PlannedShot]:
         """Join the shots after source frame `position` that one chain renders, or that are all copied.
@@ -211,7 +217,10 @@ class ShotPlanner:
         return find_cuts(reader, self.settings, self.chain.backend, set(forced))
 
     def _open(self, start: Fraction | None, duration: Fraction | None) -> VideoReader:
-        return open_video(self.source, self.settings.decoder, start, duration, self.settings.reading)
+        decoder, reading = self.settings.decoder, self.settings.reading
+        if (timeline := self.reader.timeline) is None:
+            return open_video(self.source, decoder, start, duration, reading)
+        return open_scanned(VideoScan(self.reader.info, timeline), start, None, reading, duration, decoder)
 
     def _open_between(self, first: int, last: int) -> VideoReader:
         """Open these frames, and the earlier ones that the detection needs."""
@@ -282,20 +291,22 @@ class ShotPlanner:
             return any(cut.frame > first for cut in cuts)
 
     def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
-        run_look, weights = self._run_look, self.journal.fingerprint.settings["network"]
-        lasts = [*(cut.previous for cut in cuts[1:]), None]
-        draws_faces = self.settings.effects.faces > 0
-        shots = [
-            PlannedShot(cut, last, run_look, None, draws_faces) for cut, last in zip(cuts, lasts, strict=True)
-        ]
-        entries = {number: entry for number, entry in entries.items() if entry.options}
-        looks = digest_looks(self.source, self.settings, weights, entries.values())
-        for (number, entry), look in zip(entries.items(), looks, strict=True):
-            if look != run_look:
+        # Each of a worker's parts plans again, so entries with the same options are resolved once.
+        distinct = {entry.look_key: entry for entry in entries.values() if entry.options}
+        weights = self.journal.fingerprint.settings["network"]
+        digests = digest_looks(self.source, self.settings, weights, distinct.values())
+        looks = {}
+        for (key, entry), digest in zip(distinct.items(), digests, strict=True):
+            if digest != self._run_look:
                 draws_faces = settings_for_entry(self.settings, entry).effects.faces > 0
-                digest = digest_json([look, self._face_models if draws_faces else []])
-                shots[number] = replace(shots[number], look=digest, entry=entry, draws_faces=draws_faces)
-        return shots
+                models = self._face_models if draws_faces else []
+                looks[key] = ShotLook(digest_json([digest, models]), draws_faces, entry)
+        run_look = ShotLook(self._run_look, self.settings.effects.faces > 0)
+        assigned = {number: looks.get(entry.look_key, run_look) for number, entry in entries.items()}
+        lasts = [*(cut.previous for cut in cuts[1:]), None]
+        return [
+            PlannedShot(cut, lasts[index], assigned.get(index, run_look)) for index, cut in enumerate(cuts)
+        ]
 
     @cached_property
     def _face_models(self) -> list[str]:
@@ -312,7 +323,7 @@ def make_record(journal: Journal, plan: ShotPlan | None, end: Boundary, last: in
         shots = []
     plan = plan or ShotPlan((), ())
     run_look = digest_look(journal.fingerprint.settings)
-    planned = {shot.cut.frame: shot.look for shot in plan.shots}
+    planned = {shot.cut.frame: shot.look.digest for shot in plan.shots}
     looks = [planned.get(start.cut.frame, run_look) for start in shots]
     return Record(run_look, digest_resolved(journal.resolved), plan.forced, shots, looks, end)
 
@@ -327,6 +338,6 @@ def _mark_copies(shots: list[PlannedShot], record: Record) -> list[PlannedShot]:
     }
     marked = []
     for shot in shots:
-        start, end = rendered.get((shot.cut, shot.last, shot.look), (None, None))
+        start, end = rendered.get((shot.cut, shot.last, shot.look.digest), (None, None))
         marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
     return marked

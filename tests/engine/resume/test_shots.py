@@ -21,7 +21,7 @@ from scenivid.engine.run import fingerprint_of
 from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentEdges, SegmentLengths, ShotTracker, States
-from scenivid.video.open import open_video
+from scenivid.video.open import open_scanned, open_video
 from scenivid.video.reading.reader import VideoReader
 
 SEGMENT_LENGTHS = SegmentLengths(10, 6)
@@ -143,11 +143,16 @@ def test_where_seeking_gives_another_frame_everything_is_decoded(
         stylize(video, parts, resuming, _stopping_at(29))
     opened: list[object] = []
 
-    def wrong(*args: Any, **options: Any) -> Any:
-        opened.append(args[-1])
-        return open_video(*args[:-1], args[-1] - Fraction(1, 5) if args[-1] else None, **options)
+    def wrong(scan: Any, start: Any, at: Fraction, *args: Any) -> Any:
+        opened.append(at)
+        return open_scanned(scan, start, at - Fraction(1, 5), *args)
 
-    monkeypatch.setattr(session, "open_video", wrong)
+    def from_the_start(*args: Any, **options: Any) -> Any:
+        opened.append(args[-1])
+        return open_video(*args, **options)
+
+    monkeypatch.setattr(session, "open_scanned", wrong)
+    monkeypatch.setattr(session, "open_video", from_the_start)
     stylize(video, parts, resuming)
     assert len(opened) == 2 and opened[0] is not None and opened[1] is None
     assert whole.read_bytes() == parts.read_bytes()

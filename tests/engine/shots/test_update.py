@@ -17,7 +17,7 @@ from scenivid import OutputError, StylizeSettings, stylize
 from scenivid.anime.survey import Survey
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.engine import session
+from scenivid.engine import model_cache, session
 from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.shots import record
 from scenivid.stages.shots import SegmentLengths
@@ -227,6 +227,12 @@ def test_workers_share_the_changed_shots(video, name):
     report = stylize_in_parts(video, output, replace(settings, update=True), InlinePool())
     assert (report.settings["parts"], report.frames_copied) == (3, CHANGED + LENGTHS[4])
     check_fresh(video, output, settings)
+
+
+def test_the_source_is_scanned_once_for_all_seeks(video, output, monkeypatch):
+    monkeypatch.setattr(model_cache, "scan_video", scans := Mock(wraps=model_cache.scan_video))
+    stylize(video, output, CEL, shots=[{"at": at, "exposure": 1} for at in ("20f", "35f")], update=True)
+    assert scans.call_count == 1
 
 
 @pytest.mark.slow
