@@ -107,8 +107,9 @@ def find_earlier(
         return EarlierOutput(target, None, obstacle="there is no earlier output")
     with atomic.output_errors(target):
         state, blocks = stat_digest(target), _digest_blocks(target)
-        if (stored := _load(blocks)) is not None:
-            obstacle = _find_change(stored, _describe_run(source, output, fingerprint))
+        run = _describe_run(source, output, fingerprint)
+        if (stored := _load_same_run(target, blocks, run) or _load(blocks)) is not None:
+            obstacle = _find_change(stored, run)
         elif _is_changed_output(target, blocks):
             obstacle = "the output has changed"
         elif settings.overwrite:
@@ -187,6 +188,14 @@ def _find_change(stored: Mapping[str, Any], current: Mapping[str, Any]) -> str:
     if names := list_changes(stored.get("options", {}), current["options"]):
         return f"--{names[0].replace('_', '-')} has changed"
     return ""
+
+
+def _load_same_run(target: Path, blocks: Mapping[str, str], run: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The record of a folder that has all its frames. The same run leaves any other images there alone."""
+    stored = _load(_path_key(target)) or {}
+    written = stored.get("blocks")
+    is_intact = target.is_dir() and isinstance(written, dict) and written.items() <= blocks.items()
+    return stored if is_intact and not _find_change(stored, run) else None
 
 
 def _is_changed_output(target: Path, blocks: Mapping[str, str]) -> bool:

@@ -173,6 +173,14 @@ def test_nor_is_a_folder_with_another_programs_frame(video):
     assert (output / "000011.png").read_bytes() == b"painted"
 
 
+def test_other_images_in_a_folder_are_kept_and_prevent_no_update(video):
+    output = stylize(video, video.with_name("out"), CEL, end="12f").output
+    (output / "poster.png").write_bytes(b"painted")
+    shots = [{"at": "10f", "exposure": 1}]
+    assert stylize(video, output, CEL, end="12f", shots=shots, update=True).frames_copied == LENGTHS[0]
+    assert (output / "poster.png").read_bytes() == b"painted"
+
+
 def test_nor_is_a_file_that_appears_during_the_update(video, output):
     def replace_output(done, expected):
         if done == FRAMES:
