@@ -53,6 +53,22 @@ def convert_times(settings: Any) -> None:
     check_span(settings.duration, settings.end)
 
 
+def check_toml_value(name: str, value: Any) -> Any:
+    """Validate an option in a TOML file, with specific messages for values that are wrongly quoted."""
+    key = name.replace("_", "-")
+    if OPTIONS[name].kind == "flag":
+        check_toml_flag(key, value)
+    if isinstance(value, str) and OPTIONS[name].is_numeric and value.replace(".", "", 1).isdecimal():
+        raise ConfigError(f"write {key} = {value} without quotes")
+    return OPTIONS[name].check(key, value)
+
+
+def check_toml_flag(key: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
+    return value
+
+
 def convert_time(name: str, value: object) -> Any:
     """Parse and check the value of the keyword `name`, raising `ConfigError`."""
     time = parse_time(value) if isinstance(value, str) else value

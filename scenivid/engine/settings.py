@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
-from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
+from scenivid.engine.keywords import check_keywords, check_toml_value, convert_rates, convert_times
 from scenivid.engine.people.face_point import check_characters, check_face_points, resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.engine.shots.entries import ShotEntry, read_entries
@@ -82,7 +82,7 @@ class StylizeSettings(SettingsFields):
             is_default = previous.is_default and self.style == previous.style
         if is_default and previous is _UNRESOLVED:
             object.__setattr__(self, "style", unshadow_preset(DEFAULT_STYLE))
-        style = previous if previous.style == self.style else resolve_style(self.style, _check_toml_value)
+        style = previous if previous.style == self.style else resolve_style(self.style, check_toml_value)
         inherited = {}
         for name in STYLE_OPTIONS:
             value, default = getattr(self, name), getattr(StylizeSettings, name)
@@ -214,16 +214,6 @@ def shot_entries(settings: StylizeSettings) -> tuple[ShotEntry, ...]:
 def field_values(settings: StylizeSettings) -> dict[str, Any]:
     """Return the value of each field by name. Unlike `asdict`, this doesn't convert nested dataclasses."""
     return {item.name: getattr(settings, item.name) for item in fields(settings)}
-
-
-def _check_toml_value(name: str, value: Any) -> Any:
-    """Validate an option in a style file, with specific messages for values that are wrongly quoted."""
-    key = name.replace("_", "-")
-    if OPTIONS[name].kind == "flag" and not isinstance(value, bool):
-        raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
-    if isinstance(value, str) and OPTIONS[name].is_numeric and value.replace(".", "", 1).isdecimal():
-        raise ConfigError(f"write {key} = {value} without quotes")
-    return OPTIONS[name].check(key, value)
 
 
 def check_options(settings: Any) -> None:

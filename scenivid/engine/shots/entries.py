@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -11,7 +12,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.keywords import convert_time
+from scenivid.engine.keywords import check_toml_flag, check_toml_value, convert_time
 from scenivid.engine.people.face_point import check_characters, check_face_points
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine.arguments import describe_value
@@ -104,9 +105,11 @@ def _read_entry(table: object, place: str, folder: Path) -> ShotEntry:
         raise ConfigError(f'{place} has no time: add one within its shot, such as at = "4.9"')
     place = f"{place} (at {table['at']})"
     values = {str(key).replace("-", "_"): value for key, value in table.items()}
+    given = values.pop("at")
     with errors_at(place):
-        at = convert_time("at", values.pop("at"))
-        cut = _check_flag("cut", values.pop("cut", False))
+        # TOML reads 00:01:30 without quotes as a time of day.
+        at = convert_time("at", str(given) if isinstance(given, datetime.time) else given)
+        cut = check_toml_flag("cut", values.pop("cut", False))
         options = {name: _check_option(name, value, folder) for name, value in values.items()}
     return ShotEntry(Fraction(str(at)) if isinstance(at, int | float) else at, cut, options, place)
 
@@ -122,10 +125,8 @@ def _check_option(name: str, value: Any, folder: Path) -> Any:
     is_file = option.kind in ("file", "path")
     if is_file and value in (None, "none"):
         return None
-    if option.kind == "flag":
-        return _check_flag(key, value)
-    if option.is_numeric or option.choices:
-        return option.check(key, value)
+    if option.kind == "flag" or option.is_numeric or option.choices:
+        return check_toml_value(name, value)
     if not isinstance(value, str | os.PathLike):
         raise ConfigError(f"{key} must be a name or a path, got {describe_value(value)}")
     text = expand_home(os.fspath(value))
@@ -133,12 +134,6 @@ def _check_option(name: str, value: Any, folder: Path) -> Any:
         raise ConfigError(EMPTY_STYLE if name == "style" else f"{key} is empty")
     is_name = not is_file and not Path(text).suffix
     return text if is_name or not (folder / text).exists() else str(folder / text)
-
-
-def _check_flag(key: str, value: object) -> bool:
-    if not isinstance(value, bool):
-        raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
-    return value
 
 
 def _refuse_key(key: str, is_option: bool) -> ConfigError:

@@ -151,6 +151,8 @@ def test_a_stopped_run_is_not_resumed_with_other_entries(video):
         ('at = "0.3"\nink = 0', r"same shot as entry 1 \(at 0.1\)"),
         ('at = "0.3"', "same shot as entry 1"),
         ('at = "2"', "beyond the end"),
+        ("at = 00:00:02.5", "beyond the end"),
+        ('at = "1"\nexposure = "1"', "write exposure = 1 without quotes"),
         ('at = "48f"', "no frame at 48f"),
         ('at = "soon"', "at must be seconds"),
         ("exposure = 1", "has no time"),
