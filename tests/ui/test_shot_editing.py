@@ -136,15 +136,17 @@ def test_a_repair_plays_from_its_shot_and_its_result_says_that_a_shot_has_change
     expect(page.locator(".results .card")).to_contain_text("changed shots: 1")
 
 
-def test_cuts_are_found_before_the_thumbnails_of_which_none_spans_a_cut(page, tmp_path, monkeypatch):
-    def hold_thumbnails(route):
-        if not route.request.post_data_json.get("thumbnail"):
+def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_cut(page, tmp_path, monkeypatch):
+    def hold_tiles(route):
+        body = route.request.post_data_json
+        if body.get("before") or not body.get("thumbnail"):
             route.continue_()
 
     monkeypatch.setattr("scenivid.ui.cuts._search_cuts", lambda _, start, end: [start + 1.25])
-    page.route("**/api/stills", hold_thumbnails)
+    page.route("**/api/stills", hold_tiles)
     bring(page, h264_clip(tmp_path / "a.mp4", frames=24 * 12))
     expect(page.locator(".mark_cut")).to_have_count(3)
+    expect(page.locator(".filmstrip canvas:not([data-ready])")).to_have_count(0)
     edges = [cell.bounding_box()["x"] for cell in page.locator(".filmstrip canvas").all()]
     for mark in page.locator(".mark_cut").all():
         box = mark.bounding_box()

@@ -53,9 +53,9 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         summary="Submit a job: a source and options",
     )
     def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
-        choices, source = body.choices(is_job=True), service.sources.find(user, body.source)
-        if choices.shots:  # config.toml may change its frame rate
-            check_shot_times(service.sources.find(user, body.source, choices), choices)
+        choices = body.choices(is_job=True)
+        source = service.sources.find(user, body.source, choices)
+        check_shot_times(source, choices)
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 

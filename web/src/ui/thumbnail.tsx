@@ -1,4 +1,4 @@
-/** Small pictures of the current frame. They are rendered one at a time, in the order of the page. */
+/** Small pictures of the current frame. They are rendered in the order of the page, those of the source first. */
 import { computed, type Signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { sleep, useLatest } from "./async.ts";
@@ -15,19 +15,27 @@ const RETRY_MS = 50;
 const CAMERA_PX = 180;
 /** The side of a portrait in radii of its face, which leaves room for the hair. */
 const PORTRAIT_RADII = 3.4;
-let queue: Promise<unknown> = Promise.resolve();
+const queues: Record<"quick" | "slow", Promise<unknown>> = { quick: Promise.resolve(), slow: Promise.resolve() };
 
 export async function waitForStage(signal: AbortSignal): Promise<void> {
   while (!signal.aborted && (rendering.value || motion.value?.count === 0)) await sleep(RETRY_MS);
 }
 
-/** Runs `work` after the stage's image and all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
-export function inBackground(signal: AbortSignal, work: () => Promise<unknown>): Promise<unknown> {
+/**
+ * Runs `work` after the stage's image and all earlier work of its kind, unless it is aborted by then.
+ * Slow work lets quick work pass. It is tried twice, and failures aren't reported.
+ */
+export function inBackground(
+  signal: AbortSignal,
+  work: () => Promise<unknown>,
+  kind: keyof typeof queues = "slow",
+): Promise<unknown> {
   async function attempt() {
+    if (kind === "slow") await queues.quick;
     await waitForStage(signal);
     return signal.aborted || work();
   }
-  return (queue = queue
+  return (queues[kind] = queues[kind]
     .then(attempt)
     .catch(attempt)
     .catch(() => {}));
@@ -73,30 +81,33 @@ export function Thumbnail({
     counter.value++;
     return () => void counter.value--;
   }, [isWaiting]);
+  async function render() {
+    const target = canvas.current!,
+      { ready } = target.dataset;
+    if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
+    const whole = subject
+      ? (await backend.still(subject, at, options, face ? "background" : "thumbnail")).image
+      : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
+    const image = face ? await cropFace(whole, face) : whole;
+    // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
+    const scale = Math.min(
+      1,
+      devicePixelRatio * Math.max(target.clientWidth / image.width, target.clientHeight / image.height) || 1,
+    );
+    draw(
+      target,
+      image,
+      sizeOf(image).map(side => Math.ceil(side * scale)),
+      "high",
+    );
+    target.dataset.ready = key;
+    image.close();
+  }
   useLatest(
-    signal =>
-      inBackground(signal, async () => {
-        const target = canvas.current!,
-          { ready } = target.dataset;
-        if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
-        const whole = subject
-          ? (await backend.still(subject, at, options, face ? "background" : "thumbnail")).image
-          : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
-        const image = face ? await cropFace(whole, face) : whole;
-        // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
-        const scale = Math.min(
-          1,
-          devicePixelRatio * Math.max(target.clientWidth / image.width, target.clientHeight / image.height) || 1,
-        );
-        draw(
-          target,
-          image,
-          sizeOf(image).map(side => Math.ceil(side * scale)),
-          "high",
-        );
-        target.dataset.ready = key;
-        image.close();
-      }).then(() => (!signal.aborted || canvas.current?.dataset.ready) && (settled.value = id)),
+    async signal => {
+      await inBackground(signal, render, options || face ? "slow" : "quick");
+      if (!signal.aborted || canvas.current?.dataset.ready) settled.value = id;
+    },
     [key, delayMs.value],
     delayMs.value,
   );
