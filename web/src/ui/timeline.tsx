@@ -13,6 +13,7 @@ import {
   clip,
   editsShot,
   frame,
+  isFindingShot,
   options,
   playing,
   rangeOf,
@@ -38,7 +39,9 @@ const EXCERPT_S = 10;
 export const fullscreen = signal(false);
 
 const position = (index: number, { frames }: Source) => `${(100 * index) / frames}%`;
-const span = ({ first, end }: Shot, of: Source) => `left:${position(first, of)};width:${position(end - first, of)}`;
+/** By its centre, so that a minimum width widens it on both sides. */
+const span = ({ first, end }: Shot, of: Source) =>
+  `left:${position((first + end) / 2, of)};translate:-50%;width:${position(end - first, of)}`;
 
 /** The cuts, and the shots that have their own options. There can be hundreds, so it doesn't follow the playhead. */
 function ShotMarks({ of }: { of: Source }) {
@@ -170,7 +173,7 @@ export function Timeline({ of }: { of: Source }) {
             style={`left:${position(motion.value.first, of)};width:${position(motion.value.count, of)}`}
           />
         )}
-        {editsShot.value && <i class="chosen-shot" style={span(shot.value!, of)} />}
+        {editsShot.value && !isFindingShot.value && <i class="chosen-shot" style={span(shot.value!, of)} />}
         <input
           type="range"
           max={frames - 1}
