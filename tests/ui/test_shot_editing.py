@@ -21,6 +21,7 @@ def clip(tmp_path, monkeypatch):
 
 
 def click_timeline(page, fraction):
+    page.locator(".shot-switch").wait_for()  # on a phone, it moves the timeline
     box = page.locator(".track").bounding_box()
     page.mouse.click(box["x"] + fraction * box["width"], box["y"] + box["height"] / 2)
 

@@ -50,9 +50,12 @@ export function CutSearch({ of }: { of: Source }) {
   const neededBy = (index: number) => nextChunk([shotAt(shots.value, index) ?? shot.value!], index, of);
   const edited = shotEntries.value.map(entry => frameAt(entry, of));
   const urgent = editsShot.value || edited.length ? neededBy(frame.value) : undefined;
-  const isIdle = !jobs.value.some(isBusy) && !motion.value && shown.value?.of === of.id;
+  const isIdle = !jobs.value.some(isBusy) && !motion.value;
+  // The first cuts don't wait for the first picture, so that the switch moves no control once the user has begun.
+  const isShown = shown.value?.of === of.id,
+    limitS = isShown ? SEARCH_LIMIT_S : CHUNK_S;
   const nearest = nextChunk(shots.value, restingFrame.value, of),
-    isNear = nearest !== undefined && distanceS(nearest, restingFrame.value, of) < SEARCH_LIMIT_S;
+    isNear = nearest !== undefined && distanceS(nearest, restingFrame.value, of) <= limitS;
   const chunk =
     urgent ?? edited.map(neededBy).find(one => one !== undefined) ?? (isIdle && isNear ? nearest : undefined);
   useLatest(
@@ -60,7 +63,7 @@ export function CutSearch({ of }: { of: Source }) {
       if (chunk === undefined) return;
       const search = async () => addCuts(of, chunk, await backend.cuts!(of, chunk * CHUNK_S, (chunk + 1) * CHUNK_S));
       if (urgent !== undefined) return search();
-      await waitForStage(signal);
+      if (isShown) await waitForStage(signal);
       if (!signal.aborted) await search().catch(() => {});
     },
     [of.id, chunk, urgent, revision.value],
