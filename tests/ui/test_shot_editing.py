@@ -137,7 +137,9 @@ def test_a_repair_plays_from_its_shot_and_its_result_says_that_a_shot_has_change
     expect(page.locator(".results .card")).to_contain_text("changed shots: 1")
 
 
-def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_cut(page, tmp_path, monkeypatch):
+def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_cut(
+    page, tmp_path, monkeypatch
+):
     def hold_tiles(route):
         body = route.request.post_data_json
         if body.get("before") or not body.get("thumbnail"):
