@@ -138,7 +138,7 @@ def test_no_upload_leaves_its_folder(client: TestClient, service: UiService, cli
 
 @pytest.mark.parametrize(
     "address",
-    ["/api/jobs/..%2F..%2Fx/result", "/api/jobs/0/views/..%2F..%2Fjob.json", "/api/stills/x/before",
+    ["/api/jobs/..%2F..%2Fx/result", "/api/jobs/0/views/..%2F..%2Fjob.json",
      "/api/previews/..%2F/source", "/api/sources?source=%2Fetc%2Fpasswd", "/api/sources?source=..%2F..%2Fx"],
 )  # fmt: skip
 def test_no_address_reaches_other_files(client: TestClient, address: str) -> None:

@@ -68,7 +68,7 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
         painted.append(choices.strength)
         begun.set()
         assert go_on.wait(30)
-        return Still(b"", b"", str(choices.strength))
+        return Still(b"", b"")
 
     monkeypatch.setattr(stills, "_render", paint)
 

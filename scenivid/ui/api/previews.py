@@ -152,12 +152,6 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         file = service.sources.find(user, source, Choices())
         return {"cuts": cuts_between(file, *times)}
 
-    @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
-    def recent_still(token: str, which: str, user: User) -> Response:
-        rendered = service.stills.fetch(user, token)
-        content = rendered.before if which == "before" else rendered.after
-        return Response(content, media_type="image/jpeg", headers={"Cache-Control": "private, max-age=3600"})
-
     @router.post(
         "/previews",
         status_code=202,
