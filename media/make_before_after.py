@@ -39,7 +39,7 @@ def main(films: list[Path], folder: Path) -> None:
     source, result = [], []
     with tempfile.TemporaryDirectory() as scratch:
         for film, shot in zip(films, SHOTS_S, strict=False):
-            stylize(film, drawn := Path(scratch, film.name))
+            stylize(film, drawn := Path(scratch, film.name), duration=sum(shot) + 1)
             source += read_shot(film, *shot)
             result += read_shot(drawn, *shot)
     gap = np.full((len(source[0]), GAP, 3), 255, np.uint8)
