@@ -9,7 +9,7 @@ from itertools import pairwise
 from math import ceil, floor
 from pathlib import Path
 
-from scenivid.engine.shots.entries import ShotEntry, errors_at, read_entries
+from scenivid.engine.shots.entries import ROUNDING_S, ShotEntry, errors_at, read_entries
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.motion.consistency import working_size
@@ -28,8 +28,6 @@ STEP_S = 2.5
 a time, so that those frames aren't decoded again."""
 _CHECK_WAIT_S = 2.0
 """Seconds for which a submission waits for cuts. The run checks what is undecided by then."""
-_ROUNDING_S = Fraction(1, 2000)
-"""As in a run, a time that is rounded to milliseconds still names its frame."""
 
 
 def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
@@ -70,7 +68,7 @@ def check_shot_times(source: SourceFile, choices: Choices) -> None:
             time_s = clock.seconds(entry.at)
             if source.duration is not None and time_s >= source.duration:
                 raise ConfigError(f"the time is beyond the end of {source.title} ({source.duration:.3f} s)")
-        located.append((time_s + _ROUNDING_S, entry))
+        located.append((time_s + ROUNDING_S, entry))
     located.sort(key=lambda pair: pair[0])
     deadline = time.monotonic() + _CHECK_WAIT_S
     for (start, earlier), (end, later) in pairwise(located):

@@ -21,6 +21,8 @@ from scenivid.machine.times import Time
 from scenivid.machine.toml import read_toml
 from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS
 
+ROUNDING_S = Fraction(1, 2000)
+"""A time that is rounded to milliseconds still names its frame."""
 _KEYS = ("at", "cut", *(name.replace("_", "-") for name in LOOK_OPTIONS))
 _POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters}
 

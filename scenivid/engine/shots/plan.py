@@ -19,7 +19,7 @@ from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shots.detection import find_cuts, find_cuts_on_host
-from scenivid.engine.shots.entries import ShotEntry, errors_at
+from scenivid.engine.shots.entries import ROUNDING_S, ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.engine.still import still_settings
@@ -33,8 +33,6 @@ from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 
 _CUTS_FILE = "cuts.json"
-_ROUNDING_S = Fraction(1, 2000)
-"""A time that is rounded to milliseconds still names its frame."""
 _EPSILON_S = Fraction(1, 10**6)
 _LONG_SCAN = 1000
 """Frames from which the search for cuts is announced."""
@@ -192,7 +190,7 @@ class ShotPlanner:
                 if info.duration is not None and time >= info.duration:
                     end = f"{self.source.name} ends at {float(info.duration):.3f} s"
                     raise ConfigError(f"the time is beyond the end, since {end}: choose an earlier one")
-            located.append((frame_index_at(self.reader, info.start + time + _ROUNDING_S), entry))
+            located.append((frame_index_at(self.reader, info.start + time + ROUNDING_S), entry))
         return located
 
     def _load_cuts(self, record: Record | None, forced: list[int]) -> list[Cut]:
