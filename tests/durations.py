@@ -24,6 +24,7 @@ END_TO_END = "tests/end_to_end/"
 ALWAYS_QUICK = (
     "tests/effects/test_drawing_wiring.py",
     "tests/engine/resume/test_resume.py",
+    "tests/engine/shots/test_update.py::test_an_update_copies_the_other_shots_and_equals_a_fresh_render",
     "tests/project/test_release_snapshots.py::test_no_option_name_parameter_or_route_has_gone",
     "tests/stages/test_deflicker.py",
     "tests/stages/test_gpu_memory.py::test_raft_stays_within_the_limits_of_cudnn_on_square_frames",

@@ -123,6 +123,7 @@ def test_a_model_with_a_strength_input_goes_from_the_source_to_the_style(clip: P
     assert distances == sorted(distances) and distances[0] == 0 and distances[1] > 0.1
 
 
+@pytest.mark.torch
 def test_a_stylizer_passed_in_at_full_strength_is_blended(clip: Path, tmp_path: Path) -> None:
     style = random_style(tmp_path, replace(SMALL, dial=True))
     settings = replace(IDENTITY, style=style, engine="torch", precision="fp32", consistency=0.0, strength=0.5)

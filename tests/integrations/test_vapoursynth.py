@@ -157,6 +157,7 @@ def test_frames_in_order_are_the_engines_own(
     assert not host.log and host.core.num_threads == 2
 
 
+@pytest.mark.torch
 def test_a_host_with_many_threads_gets_the_same_frames(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:

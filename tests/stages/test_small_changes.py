@@ -106,7 +106,9 @@ def assert_follows(source, result, boxes, tolerance):
 
 
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    "way", [pytest.param(way, marks=[pytest.mark.torch] if way == "tensors" else []) for way in WAYS]
+)
 def test_a_small_change_shows_in_its_own_frame(way, seed):
     source, boxes = shot(seed, height=STRIP)
     # The flow of a pan softens a fixed hairline by up to a sixth, also in frames without a change.
