@@ -27,6 +27,7 @@ def _offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(urllib.request, "urlopen", refuse)
     monkeypatch.setattr("requests.get", refuse)
+    monkeypatch.setattr("scenivid.weights.download.reachable", lambda host: False)  # its answers are cached
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path / "hub"))
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
 
@@ -95,9 +96,8 @@ def test_a_group_name_fetches_several_files(capsys: pytest.CaptureFixture[str]) 
     _, text, _ = _run(capsys, "weights", "list")
     assert "lpips: vgg16, alexnet" in text and "stylegan2: stylegan2-lhq, stylegan2-shinkai" in text
     status, _, err = _run(capsys, "weights", "fetch", "lpips", "vgg16", "stylegan2")
-    assert status == 1 and [
-        err.count(name) for name in ("vgg16-397923af", "alexnet-owt", "lhq-2", "shinkai-2")
-    ]
+    assert status == 1
+    assert all(name in err for name in ("vgg16-397923af", "alexnet-owt", "lhq-2", "shinkai-2"))
     assert len(err.strip().splitlines()) == 4
     assert "available: raft-large" in _run(capsys, "weights", "fetch", "magic")[2]
 

@@ -27,11 +27,11 @@ FRAMES = 11
 def test_an_error_or_ctrl_c_leaves_nothing_behind(clip: Path, error: BaseException, serial: bool) -> None:
     output = clip.with_name("out.mkv")
     before = set(clip.parent.iterdir())
-    threads = threading.active_count()
+    threads = set(threading.enumerate())
     with pytest.raises(type(error)):
         stylize(clip, output, replace(IDENTITY, serial=serial), stylizer=Failing(error))
     assert set(clip.parent.iterdir()) == before
-    assert threading.active_count() == threads
+    assert set(threading.enumerate()) <= threads
 
 
 class _Broken(Failing):

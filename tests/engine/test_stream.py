@@ -84,10 +84,10 @@ def test_transparency_and_depth_pass_through(dtype: type) -> None:
 
 
 def test_a_loop_that_is_left_early_stops_every_thread(clip: Path, settings: StylizeSettings) -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())
     taken = list(itertools.islice(frames := scenivid.frames(clip, settings), 2))
     frames.close()
-    assert len(taken) == 2 and threading.active_count() == before
+    assert len(taken) == 2 and set(threading.enumerate()) <= before
 
 
 def test_endless_sources_give_frames_as_they_come() -> None:

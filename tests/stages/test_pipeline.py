@@ -86,7 +86,7 @@ def test_an_error_comes_after_the_results_before_it_and_joins_all(serial: bool, 
             raise ValueError("five")
         return part
 
-    before = threading.active_count()
+    before = set(threading.enumerate())
     got = []
     with (
         pytest.raises(ValueError, match="five"),
@@ -97,7 +97,7 @@ def test_an_error_comes_after_the_results_before_it_and_joins_all(serial: bool, 
         for part in results:
             got.append(part)
     assert got == [2, 3, 4, 5][: len(got)] and len(got) >= 3
-    assert threading.active_count() == before
+    assert set(threading.enumerate()) <= before
 
 
 def test_leaving_early_stops_everything_and_closes_the_source() -> None:
@@ -110,10 +110,10 @@ def test_leaving_early_stops_everything_and_closes_the_source() -> None:
         finally:
             closed = True
 
-    before = threading.active_count()
+    before = set(threading.enumerate())
     with run_stages(source(), [_Step(), _Step(workers=2), _Step()], Stopwatch()) as results:
         next(results)
-    assert closed and threading.active_count() == before
+    assert closed and set(threading.enumerate()) <= before
 
 
 def test_unordered_steps_overlap_around_an_ordered_one():

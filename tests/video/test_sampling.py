@@ -1,10 +1,10 @@
 """Frames that are spread over a source. Each frame's grey level is its index."""
 
+import threading
 from collections import Counter
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
-from threading import active_count
 
 import av
 import cv2
@@ -125,19 +125,19 @@ AFTER_SHOTS = [pytest.approx(list(range(shot + 1, FRAMES))[:8], abs=1.5) for sho
 @pytest.mark.parametrize("gop", [GOP, FRAMES])
 def test_the_look_aheads_of_a_run_decode_no_frame_twice_and_end_with_it(tmp_path, decoded, gop):
     write_video(tmp_path / "in.mp4", gop)
-    threads = active_count()
+    threads = set(threading.enumerate())
     with open_video(tmp_path / "in.mp4") as source:
         assert len(list(source.clips(FRAMES))) == 1
         decoded.clear()
         assert look_ahead(source, SHOTS, 8) == AFTER_SHOTS
         assert max(decoded.values()) == 1
         assert look_ahead(source, [200, 4], 8) == [AFTER_SHOTS[4], AFTER_SHOTS[1]]
-    assert active_count() == threads
+    assert set(threading.enumerate()) <= threads
 
 
 @pytest.mark.parametrize("name", ["in.mp4", "in.webp", "frames"])
 def test_the_look_ahead_of_a_preview_leaves_nothing_open(tmp_path, name):
     write_source(tmp_path / name)
-    threads = active_count()
+    threads = set(threading.enumerate())
     assert look_ahead(open_video(tmp_path / name), SHOTS, 8) == AFTER_SHOTS
-    assert active_count() == threads
+    assert set(threading.enumerate()) <= threads

@@ -108,7 +108,7 @@ def reaches(process: psutil.Process, status: str) -> bool:
 
 @pytest.mark.parametrize("supervisor_is_killed", [False, True])
 def test_no_process_is_left(clip_cache: ClipCache, supervisor_is_killed: bool) -> None:
-    threads, others = threading.active_count(), psutil.Process().children(recursive=True)
+    threads, others = set(threading.enumerate()), psutil.Process().children(recursive=True)
     with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
         clips = reader.clips(2)
         next(clips)
@@ -116,7 +116,7 @@ def test_no_process_is_left(clip_cache: ClipCache, supervisor_is_killed: bool) -
         assert reaches(started[-1], psutil.STATUS_STOPPED)
         if supervisor_is_killed:
             started[0].kill()
-    assert threading.active_count() == threads
+    assert set(threading.enumerate()) <= threads
     assert all(reaches(one, psutil.STATUS_ZOMBIE) for one in started)
 
 

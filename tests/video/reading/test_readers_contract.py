@@ -152,22 +152,22 @@ def test_durations_cover_the_time_between_frames(source: Source) -> None:
 
 
 def test_closing_midway_joins_the_thread(one_of_each: Source) -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())
     with one_of_each.open() as reader:
         reading = reader.clips(2)
         next(reading)
-        assert threading.active_count() > before
-    assert threading.active_count() == before
+        assert set(threading.enumerate()) - before
+    assert set(threading.enumerate()) <= before
     reader.close()
 
 
 def test_a_loop_left_early_joins_the_thread(one_of_each: Source) -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())
     reader = one_of_each.open()
     for _ in reader.clips(2):
         break
     reader.close()
-    assert threading.active_count() == before
+    assert set(threading.enumerate()) <= before
 
 
 def test_a_second_reading_begins_anew(one_of_each: Source) -> None:
@@ -179,9 +179,9 @@ def test_a_second_reading_begins_anew(one_of_each: Source) -> None:
 
 
 def test_an_unread_reader_costs_no_thread(one_of_each: Source) -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())
     with one_of_each.open():
-        assert threading.active_count() == before
+        assert set(threading.enumerate()) <= before
 
 
 def test_a_batch_below_one_is_refused(one_of_each: Source) -> None:

@@ -61,12 +61,12 @@ def test_an_error_crosses_after_the_items_before_it() -> None:
 
 def test_closing_stops_and_closes_the_source_in_its_own_thread() -> None:
     source = Source(10**9)
-    before = threading.active_count()
+    before = set(threading.enumerate())
     ahead = ReadAhead(source.items(), 2)
     next(ahead)
     ahead.close()
     ahead.close()
-    assert threading.active_count() == before
+    assert set(threading.enumerate()) <= before
     assert source.closed_in == "scenivid-read-ahead"
     assert list(ahead) == []
 
