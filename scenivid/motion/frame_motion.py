@@ -24,7 +24,7 @@ class PlaneMotion:
     confidence: Plane
     """Confidence in the flow, 0..1, [h, w]."""
     assumed: Plane | None = None
-    """The share of the flow that is assumed (see `motion.grain`), 0..1, [h, w]; None for none."""
+    """The share of the flow that is assumed (see `motion.grain`), 0..1, of any size; None for none."""
     fine: Plane | None = None
     """The flow as `Effort.FINE` estimated it, at its higher resolution and before any check, [H, W, 2]."""
     margins: Margins = Margins()
@@ -46,7 +46,9 @@ class PlaneMotion:
         """The camera's motion from this frame to the previous one. It is fitted at first use."""
         if min(self.confidence.shape) < 8:  # too few samples
             return np.eye(3)
-        measured = self.confidence if self.assumed is None else self.confidence * (1 - self.assumed)
+        measured = self.confidence
+        if self.assumed is not None:
+            measured = measured * (1 - resize(self.assumed, measured.shape))
         return fit_camera(self._components, measured + np.float32(0.003)).view
 
     def flow_at(self, size: tuple[int, ...]) -> tuple[Plane, Plane]:
