@@ -26,7 +26,11 @@ for _variable, _no in (
 ):
     os.environ.setdefault(_variable, _no)
 
+# With EAGER_IMPORT, lazy-loader would import every name at once, also those that need an extra.
+_eager_import = os.environ.pop("EAGER_IMPORT", None)
 _load, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
+if _eager_import is not None:
+    os.environ["EAGER_IMPORT"] = _eager_import
 
 
 def __getattr__(name: str) -> object:

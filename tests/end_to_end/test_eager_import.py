@@ -1,0 +1,16 @@
+"""EAGER_IMPORT, which is set for other packages that use lazy-loader, doesn't affect a base installation."""
+
+import subprocess
+
+import pytest
+
+
+@pytest.mark.parametrize("value", ["1", "true"])
+def test_the_package_starts_and_leaves_the_variable_to_others(value, base_environment):
+    code = "import os, scenivid; print(scenivid.StylizeSettings().style, os.environ['EAGER_IMPORT'])"
+    environment = base_environment | {"EAGER_IMPORT": value}
+    assert subprocess.check_output(["python", "-c", code], env=environment).split() == [
+        b"anime",
+        value.encode(),
+    ]
+    assert subprocess.check_output(["scenivid", "--version"], env=environment).startswith(b"scenivid")
