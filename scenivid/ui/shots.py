@@ -13,6 +13,8 @@ from scenivid.styles.paths import names_file
 
 SHOTS_FILE = "shots.toml"
 """The file in a job's folder that its command line reads."""
+_LISTS = "keep_face", "character"
+"""The options for which null is an empty list. For a file, it is the word none."""
 Entries = Sequence[Mapping[str, Any]]
 
 
@@ -40,9 +42,11 @@ def format_shots(entries: Entries, files: Mapping[str, Path]) -> str:
         values = {name: files.get(upload_key(index, name), value) for name, value in entry.items()}
         if names_file(entry.get("style", "")):  # a configured one, which isn't relative to the job's folder
             values["style"] = Path(entry["style"]).absolute()
-        tables.append({name.replace("_", "-"): _as_toml(value) for name, value in values.items()})
+        tables.append({name.replace("_", "-"): _as_toml(name, value) for name, value in values.items()})
     return "\n".join(f"[[shot]]\n{format_toml(table)}" for table in tables)
 
 
-def _as_toml(value: object) -> object:
+def _as_toml(name: str, value: object) -> object:
+    if value is None and name in _LISTS:
+        return []
     return str(value) if isinstance(value, Path) else value

@@ -1,6 +1,8 @@
 """The field `shots` of the HTTP API, and the reuse of an earlier result."""
 
 import tomllib
+from contextlib import suppress
+from dataclasses import fields
 from pathlib import Path
 
 import av
@@ -12,6 +14,11 @@ from PIL import Image
 from servers import h264_clip, wait_for
 from test_cast import client as client
 from test_cast import upload
+
+from scenivid.engine.shots.entries import read_entries
+from scenivid.errors import ConfigError
+from scenivid.options import LOOK_OPTIONS
+from scenivid.ui.choices import Choices
 
 
 @pytest.fixture
@@ -46,6 +53,31 @@ def test_a_job_reads_its_shots_from_a_file_with_the_paths_of_their_uploads(
     shown = client.post("/api/command", json={"source": source, "shots": shots}).json()["shots"]
     assert tomllib.loads(shown)["shot"][0]["mask"] == "matte.png"
     assert client.delete(f"/api/uploads/{mask.removeprefix('upload:')}").status_code == 422  # it is in use
+
+
+def test_null_in_a_shot_is_refused_at_once_or_reaches_the_job_as_nothing(client, source, children):
+    accepted = set()
+    for name in "at", "cut", *LOOK_OPTIONS:
+        answer = client.post("/api/command", json={"source": source, "shots": [{"at": 0, name: None}]})
+        if answer.status_code == 200:
+            accepted.add(name)
+        else:
+            assert answer.status_code == 422 and answer.json()["error"].startswith("shots: entry 1"), name
+    assert {"keep_face", "character", "mask", "like"} <= accepted
+    render(client, source, shots=[{"at": 0} | dict.fromkeys(accepted)])
+    (arguments,) = children.begun
+    (entry,) = read_entries(arguments[arguments.index("--shots") + 1])
+    assert entry.options == dict.fromkeys(accepted)
+
+
+def test_null_for_an_option_of_a_job_is_refused_at_once_or_gives_valid_settings():
+    accepted = {}
+    for name in (field.name for field in fields(Choices)):
+        with suppress(ConfigError):
+            accepted[name] = Choices.from_json({name: None}, is_job=True)
+    assert {"keep_face", "character", "shots", "sky"} <= accepted.keys()
+    for choices in set(accepted.values()):
+        assert choices.job_settings() == Choices.from_json({}).job_settings()
 
 
 @pytest.mark.parametrize(
