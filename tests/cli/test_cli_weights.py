@@ -13,6 +13,7 @@ import pytest
 import torch
 
 from scenivid.cli import main
+from scenivid.options import DEFAULT_STYLE
 from scenivid.styles.paths import earlier_versions, resolve_style_file
 from scenivid.styles.presets import presets
 from scenivid.weights.catalogue import CATALOGUE
@@ -173,6 +174,14 @@ def test_info_shows_the_inference_size_of_a_run(
     Path("bad.toml").write_text('base = "cel"\nink = 7')
     assert re.search(rf"inference size +{size}\b", _run(capsys, "styles", "info", name)[1])
     assert json.loads(_run(capsys, "styles", "info", name, "--json")[1])["inference_size"] == size
+
+
+def test_only_the_default_style_is_called_the_default(capsys: pytest.CaptureFixture[str]) -> None:
+    rows = re.split(r"\n(?= {0,2}\S)", _run(capsys, "styles", "list")[1])  # a row may be wrapped
+    assert [row.split()[0] for row in rows if "default" in row] == [DEFAULT_STYLE]
+    for name in "aozora", "dusk", "aozora-5":
+        assert "The default" not in _run(capsys, "styles", "info", name)[1]
+        assert "The default" not in _run(capsys, "styles", "show", name)[1]
 
 
 @pytest.mark.parametrize("name", earlier_versions())

@@ -25,6 +25,7 @@ from scenivid.cli.options import (
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.machine.out_of_memory import explain_out_of_memory
+from scenivid.options import DEFAULT_STYLE
 
 if TYPE_CHECKING:
     from scenivid.styles.card import ModelCard
@@ -65,7 +66,7 @@ def list_(as_json: bool) -> None:
 def _description(entry: StyleEntry) -> str:
     """Return a style's description, with its location and licence unless it is built in."""
     if entry.place in ("embedded", "preset"):
-        return entry.card.description
+        return entry.card.description + (" The default." if entry.name == DEFAULT_STYLE else "")
     return f"{entry.card.description} ({entry.place}; {_short_licence(entry.card)})".strip()
 
 
