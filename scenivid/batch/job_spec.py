@@ -11,6 +11,7 @@ from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.machine.arguments import convert_path_fields
 
 LockCheck = Callable[[], None]
 """Raises an error if another process has taken over the locked job."""
@@ -31,6 +32,9 @@ class Job:
     """All sources of the batch, if they share one cast."""
     error: str | None = None
     """Why the source couldn't join that cast, which fails the job."""
+
+    def __post_init__(self) -> None:
+        convert_path_fields(self, Job)
 
 
 @dataclass(frozen=True, eq=False)

@@ -13,7 +13,7 @@ from scenivid.engine.people.face_point import check_characters, check_face_point
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.engine.shots.entries import ShotEntry, read_entries
 from scenivid.errors import ArgumentTypeError, ConfigError
-from scenivid.machine.arguments import check_flag_fields, describe_value
+from scenivid.machine.arguments import check_flag_fields, convert_path_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -61,9 +61,7 @@ class StylizeSettings(SettingsFields):
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
-        for name, declared in OPTIONS.items():
-            if declared.kind in ("file", "path") and (path := getattr(self, name)):
-                object.__setattr__(self, name, Path(path))
+        convert_path_fields(self, SettingsFields)
         if self.twos and self.hdr == "keep":
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"

@@ -8,6 +8,7 @@ from __future__ import annotations
 import reprlib
 from dataclasses import fields
 from numbers import Real
+from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ArgumentTypeError
@@ -24,6 +25,13 @@ def check_flag_fields(settings: object, owner: type[Any]) -> None:
     """Call `check_flags` for the flags that the dataclass `owner` declares, but not those of a subclass."""
     names = [item.name for item in fields(owner) if isinstance(item.default, bool)]
     check_flags(**{name: getattr(settings, name) for name in names})
+
+
+def convert_path_fields(settings: object, owner: type[Any]) -> None:
+    """Convert the fields that the frozen dataclass `owner` declares as `Path`, unless they are empty."""
+    for item in fields(owner):
+        if item.type in ("Path", "Path | None") and (path := getattr(settings, item.name)):
+            object.__setattr__(settings, item.name, Path(path))
 
 
 def check_collection(name: str, value: object) -> None:

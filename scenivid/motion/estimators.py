@@ -44,7 +44,7 @@ class FlowEstimator(Protocol):
 
 
 def open_estimator(
-    name: str, device: torch.device | str, weights: Path | None = None, *, download: bool = True
+    name: str, device: torch.device | str, weights: Path | str | None = None, *, download: bool = True
 ) -> FlowEstimator | None:
     """The estimator called `name`; None for 'none'.
 
@@ -76,7 +76,7 @@ def open_estimator(
     place = torch.device(device)
     from scenivid.motion.raft import load_raft
 
-    return load_raft(name, place, weights, download)
+    return load_raft(name, place, Path(weights) if weights else None, download)
 
 
 def open_default_estimator(

@@ -62,7 +62,7 @@ class SheetSettings:
             raise ConfigError(f"columns must be at least 1, got {self.columns}")
 
 
-def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> tuple[str, ...]:
+def sheet(source: Path | str, output: Path | str, settings: SheetSettings | None = None) -> tuple[str, ...]:
     """Write a contact sheet of one frame of the video or image `source`: the original, then each style.
 
     A style that can't be loaded is skipped with a warning.
@@ -76,6 +76,7 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
         ConfigError: the output's suffix isn't in `SUFFIXES`, or a requested style doesn't exist.
         CheckpointError: none of the styles can be loaded.
     """
+    source, output = Path(source), Path(output)
     settings = settings or SheetSettings()
     if output.suffix.lower() not in SUFFIXES:
         raise ConfigError(f"{output}: a contact sheet must be one of {', '.join(SUFFIXES)}")

@@ -263,8 +263,8 @@ def load_style(
     strength: float = 1.0,
     smoothing: float = SMOOTHING,
     onnx: OnnxOptions | None = None,
-    style_image: Path | None = None,
-    style_predictor: Path | None = None,
+    style_image: Path | str | None = None,
+    style_predictor: Path | str | None = None,
     plain: bool = False,
 ) -> Stylizer:
     """Load the model of a style, ready to stylize. Every run loads its model with this function.
@@ -291,12 +291,13 @@ def load_style(
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
     file = _style_with_model(name_or_path)
-    image = style_image or (None if plain else file.values.get("style-image"))
+    image = Path(style_image) if style_image else None if plain else file.values.get("style-image")
+    predictor = Path(style_predictor) if style_predictor else None
     if (path := Path(file.base)).suffix.lower() == ".onnx":
         from scenivid.styles.onnx.loading import open_onnx
 
-        style: Stylizer = open_onnx(path, device or "cpu", onnx or OnnxOptions(), image, style_predictor)
-    elif image is not None or style_predictor is not None:
+        style: Stylizer = open_onnx(path, device or "cpu", onnx or OnnxOptions(), image, predictor)
+    elif image is not None or predictor is not None:
         raise unexpected_style_image(file.base)
     elif plugin := find_plugin(file.base):
         style = plugin.load()

@@ -1,6 +1,6 @@
 """An argument that would be misread is an error that names it and its type. Related types are accepted."""
 
-from dataclasses import fields
+from dataclasses import fields, replace
 from fractions import Fraction
 from inspect import isfunction, signature
 from pathlib import Path
@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from PIL import Image
+from small_runs import FRAMES
 
 import scenivid
 from scenivid import FlickerSettings, OnnxOptions, ReadSettings, StylizeSettings, WriterSettings
@@ -105,3 +106,33 @@ def test_the_error_says_what_was_expected(options, message):
 def test_related_types_are_accepted(name, values, expected):
     for value in values:
         assert getattr(StylizeSettings(**{name: value}), name) == expected
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        StylizeSettings(),
+        FlickerSettings(),
+        scenivid.Job(Path("in.mp4"), Path("out.mp4"), StylizeSettings()),
+        scenivid.WorkDirectory(Path("work")),
+    ],
+    ids=lambda settings: type(settings).__name__,
+)
+def test_a_str_serves_for_every_field_that_is_a_path(settings):
+    names = [item.name for item in fields(settings) if "Path" in item.type and item.name != "shots"]
+    assert names  # `shots` is read at once
+    for name in names:
+        assert getattr(replace(settings, **{name: "a.mp4"}), name) == Path("a.mp4")
+
+
+def test_a_painted_film_and_a_contact_sheet_take_a_str(clip, tmp_path):
+    report = scenivid.stylize(str(clip), str(tmp_path / "out.mkv"), painted_film=str(clip))
+    assert report.frames == FRAMES
+    settings = SheetSettings(styles=("cel",), width=64)
+    assert scenivid.sheet(str(clip), str(tmp_path / "sheet.png"), settings) == ("cel",)
+
+
+@pytest.mark.torch
+def test_a_file_of_a_model_may_be_a_str():
+    weights = Path(scenivid.__file__).with_name("weights") / "raft_small.safetensors"
+    assert scenivid.open_estimator("raft-small", "cpu", str(weights)).name == "raft-small"

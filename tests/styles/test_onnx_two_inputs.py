@@ -168,10 +168,8 @@ def test_a_style_vector_comes_from_the_predictor_in_the_same_folder(tmp_path: Pa
     moved = predictor.rename(difference / "predict.onnx")
     with pytest.raises(CheckpointError, match=r"vector of 6 numbers: give the network .* --style-predictor"):
         zoo.load_style(str(compiled), CPU, style_image=image)
-    check(
-        open_onnx(compiled, CPU, OnnxOptions(), image, moved).translate(frames, [True], None, None)[0],
-        image,
-    )
+    style = zoo.load_style(str(compiled), CPU, style_image=str(image), style_predictor=str(moved))
+    check(style.translate(frames, [True], None, None)[0], image)
 
 
 def test_a_style_image_is_required_or_refused_as_the_network_needs(tmp_path: Path, image: Path) -> None:

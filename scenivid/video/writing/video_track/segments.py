@@ -23,6 +23,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import RESTART_ADVICE, OutputError
 from scenivid.machine import atomic
+from scenivid.machine.arguments import convert_path_fields
 
 
 @dataclass(frozen=True)
@@ -53,6 +54,9 @@ class WorkDirectory:
     """Where the files of an image sequence are written; None for a subfolder of `folder`."""
     whole: bool = True
     """Whether the writer finishes the output when it is closed; otherwise it only writes segments."""
+
+    def __post_init__(self) -> None:
+        convert_path_fields(self, WorkDirectory)
 
 
 AddVideoStream = Callable[[OutputContainer], VideoStream]
