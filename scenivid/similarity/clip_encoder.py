@@ -75,25 +75,29 @@ def load_clip(
     """CLIP ViT-B/32 with OpenAI's weights, frozen.
 
     Args:
-        weights: OpenAI's file, or a state dict with its names; None takes torch's cache.
+        weights: a state dict with open_clip's names, or OpenAI's TorchScript file; None takes torch's cache.
         download: fetch the file if it isn't there.
 
     Raises:
         CheckpointError: the weights can't be obtained, or are another network's.
     """
     path, state = load_published(CLIP, _read, download, weights)
-    network = open_clip.create_model(MODEL, pretrained=None)
+    network = _architecture()
     try:
         network.load_state_dict({key: value for key, value in state.items() if key not in _NOT_WEIGHTS})
     except RuntimeError as exc:
         raise CheckpointError(f"{path} doesn't contain CLIP ViT-B/32's weights") from exc
-    return ClipEncoder(network.requires_grad_(False).eval().to(device))
+    return ClipEncoder(network.to(device))
 
 
 def untrained_clip() -> ClipEncoder:
     """CLIP with random weights on the CPU, to measure sizes and memory."""
-    network = open_clip.CLIP(**open_clip.get_model_config(MODEL))
-    return ClipEncoder(network.requires_grad_(False).eval())
+    return ClipEncoder(_architecture())
+
+
+def _architecture() -> Any:
+    # `open_clip.create_model` would warn that the weights are random, before ours are loaded.
+    return open_clip.CLIP(**open_clip.get_model_config(MODEL)).requires_grad_(False).eval()
 
 
 def _read(path: Path) -> dict[str, Tensor]:
@@ -101,6 +105,6 @@ def _read(path: Path) -> dict[str, Tensor]:
     try:
         return read_state(path)
     except CheckpointError:
-        if not path.is_file():
+        if path.suffix == ".safetensors" or not path.is_file():
             raise
         return dict(open_script(path).state_dict())

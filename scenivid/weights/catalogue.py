@@ -54,15 +54,24 @@ DEEPLAB = _torchvision(
     "segmentation for pair selection",
     "COCO, ImageNet",
 )
-CLIP = PublishedWeights(
-    "clip",
+CLIP_OPENAI = PublishedWeights(
+    "clip-openai",
     "https://openaipublic.azureedge.net/clip/models/"
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af/ViT-B-32.pt",
     "ViT-B-32.pt",
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af",
     # The source is its model-card.md. OpenAI hasn't said whether the code's MIT licence covers the weights.
     "MIT (OpenAI), and a card that puts every deployed use, commercial or not, out of scope",
-    "CLIP ViT-B/32: semantic loss for fine-tuning, temporal consistency metric",
+    "OpenAI's own file of clip, used if it is cached or timm's copy is unavailable",
+)
+CLIP = PublishedWeights(
+    "clip",
+    "https://huggingface.co/timm/vit_base_patch32_clip_224.openai/resolve/main/open_clip_model.safetensors",
+    "vit_base_patch32_clip_224.openai.safetensors",
+    "e6d1bd7789aa45192b3bf90570a789b478bae1b74ebcce7eddd908e83a2b7c31",
+    CLIP_OPENAI.licence,
+    "CLIP ViT-B/32: semantic loss for fine-tuning, CMMD, temporal consistency metric",
+    alternative=CLIP_OPENAI,
 )
 INCEPTION = PublishedWeights(
     "inception",
@@ -109,8 +118,9 @@ SHINKAI = PublishedWeights(
     about="The official generator of Scenimefy, trained on frames of Makoto Shinkai's films",
 )
 CATALOGUE = (
-    *(RAFT_LARGE, RAFT_SMALL, CLIP, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO, DEEPLAB, MASK2FORMER),
-    *(YUNET, FACE_LANDMARKER, *FACE_EMBEDDING, STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
+    *(RAFT_LARGE, RAFT_SMALL, CLIP, CLIP_OPENAI, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO),
+    *(DEEPLAB, MASK2FORMER, YUNET, FACE_LANDMARKER, *FACE_EMBEDDING),
+    *(STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
 )
 GROUPS = {
     "vgg": (VGG19, VGG16),
