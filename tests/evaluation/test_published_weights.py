@@ -11,6 +11,7 @@ from unittest.mock import Mock
 import numpy as np
 import pytest
 import torch
+from safetensors.torch import save_file
 
 from scenivid.errors import CheckpointError
 from scenivid.evaluation import networks
@@ -107,17 +108,23 @@ def random_weights(network: torch.nn.Module) -> dict[str, torch.Tensor]:
 
 
 @pytest.mark.slow
-def test_clip_gives_unit_vectors_and_refuses_foreign_files(cache: Path, zero_weights: None) -> None:
-    import open_clip
+def test_clip_gives_unit_vectors_and_refuses_foreign_files(
+    cache: Path, zero_weights: None, caplog: pytest.LogCaptureFixture
+) -> None:
+    from scenivid.similarity.clip_encoder import untrained_clip
 
-    clip = random_weights(open_clip.create_model("ViT-B-32-quickgelu", pretrained=None))
-    torch.save({**clip, "input_resolution": torch.tensor(224)}, cache / CLIP.file)
+    clip = random_weights(untrained_clip().network)
+    torch.save({**clip, "input_resolution": torch.tensor(224)}, cache / "ViT-B-32.pt")
     images = torch.rand(2, 3, 90, 120)
     vectors = networks.load_clip(CPU, download=False)(images)
     assert vectors.shape == (2, 512)
     assert torch.allclose(vectors.norm(dim=1), torch.ones(2), atol=1e-5)
-    torch.save({"a": torch.zeros(1)}, cache / CLIP.file)
-    with pytest.raises(CheckpointError):
+    assert not caplog.records  # such as open_clip's "Model initialized randomly"
+    save_file({"a": torch.zeros(1)}, cache / CLIP.file)  # it takes precedence over OpenAI's file
+    with pytest.raises(CheckpointError, match="doesn't contain CLIP"):
+        networks.load_clip(CPU, download=False)
+    (cache / CLIP.file).write_bytes(b"damaged")
+    with pytest.raises(CheckpointError, match="can't be read as safetensors"):
         networks.load_clip(CPU, download=False)
 
 
