@@ -1,4 +1,4 @@
-"""Distances between two sets of feature vectors: the Fréchet distance (FID) and the kernel distance (KID)."""
+"""Distances between two sets of feature vectors: the Fréchet distance (FID), and two MMDs (KID and CMMD)."""
 
 from __future__ import annotations
 
@@ -6,6 +6,13 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import DataError
+
+_BANDWIDTH = 10.0
+"""σ of CMMD's Gaussian kernel."""
+_CMMD_SCALE = 1000
+"""Factor by which CMMD is published."""
+_ROWS = 1024
+"""Rows of a kernel matrix that are computed at a time, which bounds memory."""
 
 
 def frechet_distance(first: Tensor, second: Tensor) -> float:
@@ -68,6 +75,32 @@ def kernel_distance_error(first: Tensor, second: Tensor) -> float:
         y = second[torch.randperm(len(second), generator=generator)[: len(second) // 2]]
         distances.append(kernel_distance(x, y, subsets=1))
     return float(torch.tensor(distances, dtype=torch.float64).std())
+
+
+def gaussian_mmd(first: Tensor, second: Tensor) -> float:
+    """1000 × the unbiased squared MMD with the kernel exp(−|x − y|²/2σ²), σ = 10.
+
+    On CLIP's embeddings, this is CMMD (Jayasumana et al. 2024, "Rethinking FID").
+
+    Args:
+        first, second: unit vectors [N, D] and [M, D]; N, M ≥ 2.
+
+    Returns:
+        0 on average for two samples of one distribution, whatever their sizes, so it can be negative.
+    """
+    x, y = first.double().cpu(), second.double().cpu()
+    n, m = len(x), len(y)
+    # A vector's kernel with itself is 1, and is left out.
+    within_first = (_gaussian_sum(x, x) - n) / (n * (n - 1))
+    within_second = (_gaussian_sum(y, y) - m) / (m * (m - 1))
+    between = _gaussian_sum(x, y) / (n * m)
+    return _CMMD_SCALE * (within_first + within_second - 2 * between)
+
+
+def _gaussian_sum(x: Tensor, y: Tensor) -> float:
+    """The sum of the Gaussian kernel over all pairs of a row of x and a row of y."""
+    squares = (torch.cdist(rows, y).square() for rows in torch.split(x, _ROWS))
+    return sum(float(torch.exp(-square / (2 * _BANDWIDTH**2)).sum()) for square in squares)
 
 
 def _covariance_root(features: Tensor) -> Tensor:
