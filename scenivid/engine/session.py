@@ -110,7 +110,7 @@ class Session:
                 settings = prestylized.keep_size(settings)
             self._format = output_format(settings, self._colour.info, reader, output, layer_alone)
             reader.size = self._format.resized
-            self.writer = stack.enter_context(self._open_writer(output))
+            self.writer = stack.enter_context(self._open_writer(output, stylizes))
             check_alpha_kept(output, settings, self.writer.notes)
             self._request = self._make_request(reader, output, stylizer, prestylized)
             if settings.shots and is_standard_output(output):  # the chains share one survey
@@ -317,7 +317,7 @@ class Session:
             return open_scanned(scan, start, seek_to, reading, duration, settings.decoder)
         return open_video(self._source, settings.decoder, start, duration, reading, seek_to, batches=batches)
 
-    def _open_writer(self, output: Path) -> VideoWriter:
+    def _open_writer(self, output: Path, stylizes: bool) -> VideoWriter:
         settings = self._settings
         options = WriterSettings(
             settings.codec,
@@ -330,6 +330,7 @@ class Session:
             encoder=settings.encoder,
             strip_location=settings.strip_location,
             audio=settings.audio,
+            keep_cover=not stylizes and settings.outside != "transparent",
         )
         info = replace(self._format.info, frames=1) if self._format.is_still else self._format.info
         work = self._journal.for_writer()

@@ -43,6 +43,7 @@ def copy(
             pixel_format=pixel_format,
             audio=audio,
             strip_location=strip_location,
+            keep_cover=True,
         )
         with open_writer(output, info, settings, start=start, duration=duration) as writer:
             for clip in reader.clips(batch):

@@ -221,8 +221,13 @@ class FileWriter(VideoWriter):
         if omitted and not container.from_zero:  # else the tracks' notes name them
             self.notes.append(f"side data omitted: {omitted} can't be stored in {container.suffix}")
         add_encoder = partial(self._add_encoder, idle=self.restartable)
-        stream = add_stream_with_side_data(output, add_encoder, self._encoding.codec, side_data)
-        stream.metadata.update(self._tracks.video_metadata(self._start or Fraction(0)))
+        timecode = self._tracks.timecode(self._start or Fraction(0))
+        # The mov muxer counts a timecode at the stream's rate, and has no other use for that.
+        rate_hz = None
+        if timecode and timecode.rate_hz != self._info.rate_hz and container.exact_end and self.restartable:
+            rate_hz = timecode.rate_hz
+        stream = add_stream_with_side_data(output, add_encoder, self._encoding.codec, side_data, rate_hz)
+        stream.metadata.update(self._tracks.video_metadata(timecode))
         return stream
 
 

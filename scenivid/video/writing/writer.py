@@ -18,6 +18,7 @@ from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
 from scenivid.video.writing.interface import VideoWriter as VideoWriter  # its public place is here
+from scenivid.video.writing.privacy.guard import Privacy
 from scenivid.video.writing.stream_writer import (
     STREAMS,
     FileSink,
@@ -53,6 +54,8 @@ class WriterSettings:
     """Leave out the metadata that say where the source was recorded; otherwise a note says that they stay."""
     audio: str = "auto"
     """'auto' converts audio that some players of the container don't support; 'copy' keeps it if it fits."""
+    keep_cover: bool = False
+    """Copy the source's cover and other embedded images, which show it as it was filmed."""
 
     def __post_init__(self) -> None:
         check_flag_fields(self, WriterSettings)
@@ -115,11 +118,12 @@ def open_writer(
     target = check_output(output, info.path, settings.overwrite)
     if folder and target.is_file():
         raise OutputError(f"{output} is a file without a suffix: give the output a suffix like .mp4")
+    privacy = Privacy(settings.strip_location, settings.keep_cover)
     if folder:
         names = output if is_numbered(output) else None
-        return SequenceWriter(target, info, settings.overwrite, work, names, settings.strip_location)
+        return SequenceWriter(target, info, settings.overwrite, work, names, privacy)
     if still:
-        return StillWriter(target, info, settings.overwrite, settings.strip_location)
+        return StillWriter(target, info, settings.overwrite, privacy)
     if webp:
         writer = WebpWriter(target, info, settings.crf, settings.overwrite)
         return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
@@ -147,7 +151,7 @@ def open_writer(
             start,
             duration,
             work,
-            TrackOptions(settings.strip_location, copy_audio=settings.audio == "copy"),
+            TrackOptions(privacy, copy_audio=settings.audio == "copy", is_written=work is None or work.whole),
         )
 
     if container.from_zero:

@@ -1,20 +1,36 @@
 """A result that keeps the location of its source says so, and by default it has no trace of it."""
 
 import io
+import struct
 from fractions import Fraction
 
 import av
 import pytest
+from captioned import captioned, words
 from make_clips import write_clip
 from PIL import ExifTags, Image
 
 import scenivid
 from scenivid.cli import main
 from scenivid.stages.shots import SegmentLengths
-from scenivid.video.writing import location
+from scenivid.video.writing.location import reveals_location
 
 LATITUDE = "48.8577"
 POSITION = f"+{LATITUDE}+002.2950+035.000/"
+PAIR = f"{LATITUDE}, 2.2950"
+ASS = """[Script Info]
+ScriptType: v4.00+
+Title: {}
+Video AR Value: 1.777778
+Video Zoom Percent: 0.625000
+
+[V4+ Styles]
+Style: Default,Arial,20,16777215,16711680,&H00000000,0,0,0,0,0,100,100,0,0,1,2.3456,1.2345,2,10,10,10,1
+
+[Events]
+Format: Layer, Start, End, Style, Name, MarginL, MarginR, MarginV, Effect, Text
+"""
+FONT = b"\0\1\0\0" + bytes(range(256)) + "Version 2.0371;".encode("utf-16-be")
 
 
 def _stylize(source, output, **options):
@@ -39,7 +55,21 @@ def _photograph():
     return file.getvalue()
 
 
-def _video(path, tags=(), track_tags=(), subtitle=None, attachment=None, data=None):
+def _add_subtitles(output, codec, header=None):
+    if header is None:
+        return output.add_mux_stream(codec, time_base=Fraction(1, 1000))
+    with av.open(io.BytesIO(header.encode()), format=codec) as script:
+        return output.add_stream_from_template(script.streams[0], opaque=True)
+
+
+def _sample(text, rest=b""):
+    """A sample of mov_text."""
+    return len(text).to_bytes(2) + text + rest
+
+
+def _video(path, tags=(), track_tags=(), subtitle=None, attachment=None, data=None, chapters=()):
+    """`subtitle` is a line of SubRip, or a codec, its packets and optionally its header."""
+    codec, cues, *header = ("srt", [subtitle]) if isinstance(subtitle, str) else subtitle or ("", [])
     plain = write_clip(path.with_name("plain.mp4")).path
     options = {"movflags": "+use_metadata_tags"} if path.suffix == ".mov" else {}
     with av.open(str(plain)) as source, av.open(str(path), "w", container_options=options) as output:
@@ -49,14 +79,22 @@ def _video(path, tags=(), track_tags=(), subtitle=None, attachment=None, data=No
         if attachment:
             output.add_attachment(*attachment)
         if subtitle:
-            track = output.add_mux_stream("srt", time_base=Fraction(1, 1000))
+            track = _add_subtitles(output, codec, *header)
+        times = {"time_base": Fraction(1, 10)}
+        output.set_chapters(
+            [
+                {"id": n, "start": n, "end": n + 1, "metadata": {"title": title}, **times}
+                for n, title in enumerate(chapters)
+            ]
+        )
         if data:
             track = output.add_data_stream("bin_data")
             track.time_base = Fraction(1, 1000)
         output.start_encoding()
-        if subtitle or data:
-            packet = av.Packet((subtitle or data).encode())
-            packet.stream, packet.pts, packet.dts, packet.duration = track, 0, 0, 100
+        for time, cue in enumerate([data] if data else cues):
+            packet = av.Packet(cue.encode() if isinstance(cue, str) else cue)
+            packet.stream, packet.time_base = track, Fraction(1, 1000)
+            packet.pts, packet.dts, packet.duration = time, time, 1 if len(cues) > 1 else 100
             output.mux(packet)
         for packet in source.demux():
             if packet.size:
@@ -104,12 +142,103 @@ def test_a_video_loses_its_location_or_keeps_it_on_request_with_a_note(tmp_path,
         assert file.metadata["title"] == "Holiday"
 
 
-def test_ordinary_subtitles_and_tags_stay_without_a_note(tmp_path):
-    tags = {"comment": "Relocation, take 2", "geometry": "16:9"}
-    source = _video(tmp_path / "in.mkv", tags, subtitle="The GPS says we are 12.5 miles north")
-    assert not _warns(_stylize(source, tmp_path / "kept.mkv", strip_location=False))
-    _stylize(source, tmp_path / "stripped.mkv")
-    assert (tmp_path / "kept.mkv").read_bytes() == (tmp_path / "stripped.mkv").read_bytes()
+HIDDEN = {
+    "a late fix": (".mkv", {"subtitle": ("srt", ["ISO 100, no fix"] * 450 + [PAIR])}),
+    "two cues": (".mkv", {"subtitle": ("srt", ["Hello"] * 199 + [f"A {LATITUDE}", "B 2.2950"])}),
+    "UTF-16": (".mp4", {"subtitle": ("mov_text", [_sample(PAIR.encode("utf-16"))])}),
+    "binary samples": (
+        ".mp4",
+        {"subtitle": ("mov_text", [_sample(b"PNDM" + struct.pack(">3i", 0, 5829, 273))])},
+    ),
+    "data after the text": (".mp4", {"subtitle": ("mov_text", [_sample(b"12 km/h", PAIR.encode())])}),
+    "hexadecimal": (".mkv", {"subtitle": PAIR.encode().hex()}),
+    "a caption track": (
+        ".mov",
+        {"subtitle": ("eia_608", [b"\xfc4.\xfc85\xfc77", b"\xfc 2\xfc.2\xfc95\xfc0\x80"])},
+    ),
+    "bitmaps": (".mkv", {"subtitle": ("hdmv_pgs_subtitle", [b"\x80\0\0"])}),
+    "a header": (".mkv", {"subtitle": ("ass", ["0,0,Default,,0,0,0,,Hello"], ASS.format(PAIR))}),
+    "a speaker": (
+        ".mkv",
+        {"subtitle": ("ass", [f"0,0,Default,{LATITUDE} 2.2950,0,0,0,,Hi"], ASS.format(""))},
+    ),
+    "a text file": (".mkv", {"attachment": ("notes.txt", "text/plain", PAIR.encode("utf-16"))}),
+    "a renamed log": (".mkv", {"attachment": ("a.ttf", "font/ttf", f"<point>{PAIR}</point>".encode())}),
+    "a font": (".mkv", {"attachment": ("a.ttf", "font/ttf", FONT + PAIR.encode("utf-16-be"))}),
+    "an unknown file": (".mkv", {"attachment": ("flight.dat", "application/octet-stream", bytes(range(99)))}),
+    "a file's name": (".mkv", {"attachment": (f"{PAIR}.txt", "text/plain", b"Hello")}),
+    "two tags": (".mkv", {"tags": {"A": LATITUDE, "B": "2.2950"}}),
+    "a chapter": (".mp4", {"chapters": ["Start", f"At {PAIR}", "End"]}),
+}
+
+
+@pytest.mark.parametrize("kind", HIDDEN)
+def test_what_hides_a_position_or_cannot_be_read_is_omitted_with_one_note(tmp_path, kind):
+    suffix, parts = HIDDEN[kind]
+    source, output = _video(tmp_path / f"in{suffix}", **parts), tmp_path / f"out{suffix}"
+    (note,) = _stylize(source, output)
+    assert "--keep-location" in note
+    assert not _holds_position(output)
+    with av.open(str(output)) as file:
+        assert {stream.type for stream in file.streams} <= {"video", "data"}
+        titles = [chapter["metadata"]["title"] for chapter in file.chapters()]
+    assert titles == (["Start", "Chapter 2", "End"] if "chapters" in parts else [])
+    assert _warns(_stylize(source, output, strip_location=False, overwrite=True))
+
+
+@pytest.mark.parametrize("kind", ["binary samples", "a late fix", "a text file"])
+def test_a_stylized_result_keeps_telemetry_on_request(tmp_path, kind):
+    suffix, parts = HIDDEN[kind]
+    source, output = _video(tmp_path / f"in{suffix}", **parts), tmp_path / f"out{suffix}"
+    assert _warns(_stylize(source, output, saturation=0.5, strip_location=False))
+    with av.open(str(output)) as file:
+        assert len(file.streams) == 2
+
+
+def test_closed_captions_are_read_too(tmp_path):
+    source = captioned(tmp_path / "in.mp4", [words((10, 30, "4.8577 2.2950"))])
+    (note,) = _stylize(source, tmp_path / "out.mkv")
+    assert note.startswith("closed captions omitted")
+    with av.open(str(tmp_path / "out.mkv")) as file:
+        assert not file.streams.subtitles
+
+
+STYLE_BOX = struct.pack(">I4sH3H2B4s", 22, b"styl", 1, 0, 2, 1, 1, 18, b"\xff" * 4)
+SIGN = r"1234,0,Default,,1000,1000,0,,{\pos(123.4567,76.5432)\frz12.3456}Sign{\p1}m 1.2345 2.3456 l 3.4567 4"
+ORDINARY = {
+    "dialogue": (".mkv", {"subtitle": "The GPS says we are 12.5 miles north"}),
+    "Windows-1251": (".mkv", {"subtitle": ("srt", ["Привет".encode("cp1251")])}),
+    "styled mov_text": (".mp4", {"subtitle": ("mov_text", [_sample(b"Hello", STYLE_BOX)])}),
+    "a caption track": (".mov", {"subtitle": ("eia_608", [b"\xfc\x94\x20\xfcHI"])}),
+    "typesetting": (".mkv", {"subtitle": ("ass", [SIGN], ASS.format("Episode 1"))}),
+    "a font": (".mkv", {"attachment": ("a.TTF", "application/x-truetype-font", FONT)}),
+    "a text file": (".mkv", {"attachment": ("credits.txt", "text/plain", b"Music: 2 songs, 3:45")}),
+    "tags": (".mkv", {"tags": {"comment": "Relocation, take 2", "geometry": "16:9", "id": "0a1b" * 8}}),
+    "chapters": (".mp4", {"chapters": ["00:00:00.000", "00:01:02.345", "Part 2.5"]}),
+}
+
+
+@pytest.mark.parametrize("kind", ORDINARY)
+def test_ordinary_things_stay_without_a_note(tmp_path, kind):
+    suffix, parts = ORDINARY[kind]
+    source = _video(tmp_path / f"in{suffix}", **parts)
+    kept, stripped = tmp_path / f"kept{suffix}", tmp_path / f"stripped{suffix}"
+    assert _stylize(source, kept, strip_location=False) == _stylize(source, stripped) == ()
+    assert kept.read_bytes() == stripped.read_bytes()
+
+
+def test_a_photograph_keeps_only_the_exif_data_that_is_understood(tmp_path):
+    exif = Image.Exif()
+    exif[ExifTags.Base.Artist] = "Somebody"
+    exif[ExifTags.Base.XPComment] = PAIR.encode("utf-16-le")
+    exif[0xC7FF] = struct.pack(">2d", 48.8577, 2.295)
+    exif[ExifTags.IFD.Exif] = {ExifTags.Base.UserComment: b"UNICODE\0" + "48°51'N 2°17'E".encode("utf-16-be")}
+    Image.new("RGB", (32, 24)).save(tmp_path / "in.jpg", exif=exif)
+    (note,) = _stylize(tmp_path / "in.jpg", tmp_path / "out.jpg")
+    assert "XPComment" in note and "UserComment" in note
+    with Image.open(tmp_path / "out.jpg") as image:
+        assert image.getexif().keys() - {ExifTags.IFD.Exif} == {ExifTags.Base.Artist}
+        assert not image.getexif().get_ifd(ExifTags.IFD.Exif)
 
 
 @pytest.mark.parametrize("output", ["out.jpg", "out.png", "out.webp", "frames"])
@@ -120,7 +249,7 @@ def test_a_photograph_loses_its_position_and_keeps_its_camera_data(tmp_path, out
         notes = _stylize(source, tmp_path / output, strip_location=strip, overwrite=True)
         (result,) = tmp_path.glob("frames/*") if output == "frames" else [tmp_path / output]
         data = result.read_bytes()
-        assert _warns(notes) == location.is_geotagged(data) == (LATITUDE.encode() in data) == (not strip)
+        assert _warns(notes) == reveals_location(result) == (LATITUDE.encode() in data) == (not strip)
         with Image.open(result) as image:
             exif = image.getexif()
             assert exif[ExifTags.Base.Model] == "Camera"
@@ -205,4 +334,4 @@ def test_a_run_that_began_with_the_location_continues_and_ends_without_it(tmp_pa
         with Image.open(frame) as image:
             image.load()
             assert image.getexif()[ExifTags.Base.Model] == "Camera"
-            assert not location.has_position(image.getexif())
+            assert ExifTags.IFD.GPSInfo not in image.getexif()

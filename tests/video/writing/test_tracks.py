@@ -15,8 +15,6 @@ from identity import copy, packets, read
 from make_clips import AudioSpec, write_clip
 from remuxed import remuxed
 
-from scenivid.video.writing.tracks.tracks import advance_timecode
-
 
 def _lines(path: Path) -> list[tuple[str, float, float]]:
     actual = []
@@ -131,21 +129,6 @@ def test_a_timecode_that_matroska_has_no_track_for_is_noted(tmp_path: Path, cloc
         assert container.streams.video[0].metadata["TIMECODE"] == "10:00:00:00"
     notes = copy(clocked, tmp_path / "part.mkv", start=Fraction(1))
     assert any("its start 10:00:01:00 is kept as a tag" in note for note in notes)
-
-
-@pytest.mark.parametrize(
-    ("begin", "frames", "rate", "shown"),
-    [
-        ("10:00:00:00", 25 * 61, Fraction(25), "10:01:01:00"),
-        ("00:00:59;29", 1, Fraction(30000, 1001), "00:01:00;02"),
-        ("00:09:59;29", 1, Fraction(30000, 1001), "00:10:00;00"),
-        ("00:00:00;00", 17982, Fraction(30000, 1001), "00:10:00;00"),
-        ("23:59:59:24", 1, Fraction(25), "00:00:00:00"),
-        ("nonsense", 5, Fraction(25), "nonsense"),
-    ],
-)
-def test_a_timecode_counts_frames(begin: str, frames: int, rate: Fraction, shown: str) -> None:
-    assert advance_timecode(begin, frames / rate, rate) == shown
 
 
 def test_a_data_track_that_is_left_out_is_named(tmp_path: Path) -> None:

@@ -18,6 +18,7 @@ from scenivid.video.info import ColorInfo
 from scenivid.video.open import probe
 from scenivid.video.writing.images.tags import ImageTags, read_tags
 from scenivid.video.writing.muxing import set_pixel_aspect
+from scenivid.video.writing.privacy.guard import Guard, Privacy
 
 _MAKE = 0x010F
 BT709 = ColorInfo("bt709", False, "bt709", "bt709", True)
@@ -42,12 +43,12 @@ def test_the_source_tags_are_kept(
 def test_how_a_tiff_stores_its_pixels_is_no_camera_data(tmp_path: Path) -> None:
     image = Image.new("RGB", (8, 6), "teal")
     image.save(tmp_path / "plain.tif", compression="tiff_lzw")
-    assert read_tags(tmp_path / "plain.tif", False) == ImageTags()
+    assert read_tags(tmp_path / "plain.tif", Guard(Privacy())) == ImageTags()
     exif = Image.Exif()
     exif[_MAKE] = "a maker"
     image.save(tmp_path / "camera.tif", exif=exif)
     kept = Image.Exif()
-    kept.load(read_tags(tmp_path / "camera.tif", False).exif)
+    kept.load(read_tags(tmp_path / "camera.tif", Guard(Privacy())).exif)
     assert dict(kept) == {_MAKE: "a maker"}
 
 

@@ -21,9 +21,9 @@ from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel
 from scenivid.video.info import VideoInfo, tone_map_note
 from scenivid.video.patterns import numbered_name
 from scenivid.video.rgb import over_black
-from scenivid.video.writing import location
-from scenivid.video.writing.images.tags import ImageTags, add_tags, erase_location, read_tags
+from scenivid.video.writing.images.tags import ImageTags, add_tags, erase_private_tags, read_tags
 from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.privacy.guard import Guard, Privacy
 from scenivid.video.writing.tracks.selection import omitted_track_notes
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
 
@@ -48,12 +48,12 @@ class SequenceWriter(VideoWriter):
         target: Path,
         info: VideoInfo,
         overwrite: bool,
-        work: WorkDirectory | None = None,
-        names: Path | None = None,
-        strip_location: bool = True,
+        work: WorkDirectory | None,
+        names: Path | None,
+        privacy: Privacy,
     ) -> None:
         """Raises OutputError if the folder can't be created, or contains files other than frames."""
-        self._pattern, self._strip_location = names, strip_location
+        self._pattern, self._guard = names, Guard(privacy)
         self._suffix = ".png" if names is None else names.suffix.lower()
         deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _SUPPORTS_16BIT
         self.depth = np.uint16 if deep else np.uint8
@@ -63,6 +63,7 @@ class SequenceWriter(VideoWriter):
             self.notes.append("an image sequence stores no timestamps or metadata")
         self.notes += frames_only_notes(info, "an image sequence stores only frames")
         self.notes += pixel_aspect_notes(info, self._suffix) + _alpha_notes(info, self._suffix)
+        self._format_notes = list(self.notes)
         self._target, self._info, self._overwrite = target, info, overwrite
         stems = [Path(name).stem for name in info.names]
         self._names = stems if len(set(stems)) == len(stems) else []
@@ -106,11 +107,10 @@ class SequenceWriter(VideoWriter):
             path, source = self._add_frame(pts)
             data = encode_image(pixels, alpha, self._suffix, aspect=self._info.sample_aspect)
             if self._info.container == "frames" or self._info.profiles:
-                tags = _output_tags(self._info, source, self._strip_location)
-                tagged = add_tags(data, self._suffix, tags)
-                data = tagged or data
-                if tagged and tags.located and location.LOCATION_NOTE not in self.notes:
-                    self.notes.append(location.LOCATION_NOTE)
+                tagged = add_tags(data, self._suffix, _output_tags(self._info, source, self._guard))
+                if tagged is not None:
+                    data = tagged
+                    self.notes[:] = self._format_notes + self._guard.notes
             with atomic.output_errors(self._target):
                 path.write_bytes(data)
 
@@ -140,9 +140,9 @@ class SequenceWriter(VideoWriter):
             if kind is None and self._finishes_output:
                 if not self._count:
                     raise OutputError(f"{self._target} can't be written: the source has no frames")
-                if self._strip_location and self._may_hold_location:
+                if self._may_hold_location:
                     for path in _visible_files(self._part):
-                        erase_location(path)
+                        erase_private_tags(path, self._guard)
                 self.names = tuple(path.name for path in _visible_files(self._part))
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible_files(self._target)) - self._count
@@ -156,7 +156,7 @@ class SequenceWriter(VideoWriter):
 class StillWriter(VideoWriter):
     """Writes a source with a single frame as an image file."""
 
-    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, strip_location: bool = True) -> None:
+    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, privacy: Privacy) -> None:
         """Raises OutputError if the source has more than one frame."""
         if info.frames != 1:
             raise OutputError(
@@ -168,11 +168,12 @@ class StillWriter(VideoWriter):
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
         self.notes = [] if deep or info.bit_depth == 8 else [f"{self._suffix} stores 8 bits"]
-        self._tags = _output_tags(info, info.path, strip_location)
+        guard = Guard(privacy)
+        self._tags = _output_tags(info, info.path, guard)
         if self._tags != ImageTags() and add_tags(b"", self._suffix, self._tags) is None:
             self.notes.append("EXIF metadata omitted: it is kept only in .png, .jpg and .webp")
-        elif self._tags.located:
-            self.notes.append(location.LOCATION_NOTE)
+        else:
+            self.notes += guard.notes
         self.notes += _alpha_notes(info, self._suffix)
         self.notes += pixel_aspect_notes(info, self._suffix)
         self._target, self._overwrite, self._aspect = target, overwrite, info.sample_aspect
@@ -246,9 +247,9 @@ def frames_only_notes(info: VideoInfo, reason: str) -> list[str]:
     return [tone_map_note(info.color)] * info.color.hdr + omitted_track_notes(info, reason)
 
 
-def _output_tags(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
+def _output_tags(info: VideoInfo, source: Path, guard: Guard) -> ImageTags:
     """The tags to copy from `source`; the profile is dropped if the colours were converted to sRGB."""
-    tags = read_tags(source, strip_location) if source.is_file() else ImageTags()
+    tags = read_tags(source, guard) if source.is_file() else ImageTags()
     return tags if info.profiles else replace(tags, profile=b"")
 
 

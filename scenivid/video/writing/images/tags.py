@@ -7,14 +7,15 @@ import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
-from PIL import ExifTags
+from PIL import ExifTags, Image
 
 from scenivid.machine import atomic
 from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
 from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile
-from scenivid.video.writing.location import has_position, remove_position
+from scenivid.video.writing.privacy.guard import Guard, Privacy
+from scenivid.video.writing.privacy.risks import exif_directories, exif_risks
 
 _AUTO_ROTATED = {"JPEG", "MPO"}
 """Formats whose EXIF orientation the reader has already applied."""
@@ -33,11 +34,9 @@ class ImageTags:
     """ICC profile of RGB colours."""
     exif: bytes = b""
     """EXIF data, from the TIFF header on."""
-    located: bool = False
-    """Whether `exif` holds a GPS position."""
 
 
-def read_tags(path: Path, strip_location: bool) -> ImageTags:
+def read_tags(path: Path, guard: Guard) -> ImageTags:
     """Read an image's metadata. Unreadable data and profiles that are not for RGB are left out."""
     profile = read_profile(path)
     with contextlib.suppress(*DECODE_ERRORS), quiet_open(path) as image:
@@ -46,17 +45,27 @@ def read_tags(path: Path, strip_location: bool) -> ImageTags:
             exif[ExifTags.Base.Orientation] = 1
         for tag in _STORAGE_TAGS.intersection(exif):
             del exif[tag]
-        if strip_location:
-            remove_position(exif)
+        _remove_private_tags(exif, guard)
         body = exif.tobytes().removeprefix(b"Exif\0\0") if exif else b""
-        return ImageTags(profile, body, has_position(exif))
+        return ImageTags(profile, body)
     return ImageTags(profile)
 
 
-def erase_location(path: Path) -> None:
-    """Remove the location from a file that `add_tags` has made, without encoding its pixels again."""
-    stripped = read_tags(path, strip_location=True).exif
-    if stripped == read_tags(path, strip_location=False).exif:
+def _remove_private_tags(exif: Image.Exif, guard: Guard) -> None:
+    directories = exif_directories(exif)
+    for tag, risk in exif_risks(exif).items():
+        if guard.admits(f"EXIF {ExifTags.TAGS.get(tag, 'vendor data')}", risk):
+            continue
+        if tag == ExifTags.IFD.GPSInfo:  # Pillow would write the directory that it has read
+            exif.get_ifd(tag).clear()
+        for directory in directories:
+            directory.pop(tag, None)
+
+
+def erase_private_tags(path: Path, guard: Guard) -> None:
+    """Remove what the guard doesn't admit from a file that `add_tags` has made, without encoding it again."""
+    stripped = read_tags(path, guard).exif
+    if stripped == read_tags(path, Guard(Privacy(strip_location=False, keep_cover=True))).exif:
         return
     with quiet_open(path) as image:
         before = image.info["exif"].removeprefix(b"Exif\0\0")

@@ -6,6 +6,7 @@ PyAV doesn't expose the format of tracks that FFmpeg has no decoder for, or the 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from fractions import Fraction
 from pathlib import Path
 
 from scenivid.video.headers.boxes import child_boxes, find_box, read_moov
@@ -23,6 +24,12 @@ class SampleEntry:
     format: bytes = b""
     """Its four-character code."""
     body: bytes = b""
+
+    @property
+    def timecode_rate_hz(self) -> Fraction | None:
+        """The rate of a timecode track (QuickTime File Format Specification); None if it has none."""
+        timescale, frame_duration = int.from_bytes(self.body[16:20]), int.from_bytes(self.body[20:24])
+        return Fraction(timescale, frame_duration) if self.format == b"tmcd" and frame_duration else None
 
     def box(self, name: bytes) -> bytes:
         """The body of a child box, or nothing. It is searched for, since the fields before it vary."""

@@ -18,7 +18,7 @@ from av.audio.stream import AudioStream
 from av.container import InputContainer, OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
-from av.stream import Disposition, Stream
+from av.stream import AttachmentStream, Disposition, Stream
 from av.subtitles.codeccontext import SubtitleCodecContext
 from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
@@ -30,7 +30,9 @@ from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.side_data import SideData
-from scenivid.video.writing import location
+from scenivid.video.writing.privacy.guard import Guard, Privacy
+from scenivid.video.writing.privacy.risks import Risk, attachment_risk, image_risk, text_risk
+from scenivid.video.writing.privacy.subtitles import read_subtitle_risks, subtitle_risk
 from scenivid.video.writing.tracks.audio import make_audio_track
 from scenivid.video.writing.tracks.audio_source import AudioSource, find_audio_sources
 from scenivid.video.writing.tracks.captions import extract_captions
@@ -73,9 +75,11 @@ _DEFAULT_LENGTH_MS = 4000
 class TrackOptions:
     """The user's choices for the source's other tracks."""
 
-    strip_location: bool
+    privacy: Privacy
     copy_audio: bool
     """Whether audio is copied even if some players of the container don't support its codec."""
+    is_written: bool = True
+    """False in a worker, which writes only segments of the video, and so needn't read the subtitles."""
 
 
 @dataclass
@@ -88,10 +92,14 @@ class TrackSelection:
     """Each cover art stream with its image file."""
     timecode: str | None = None
     """Timecode of the source's first frame."""
+    timecode_rate_hz: Fraction | None = None
+    """The rate at which its track counts."""
     reel_name: str | None = None
     """From the timecode track. Editors relink clips by both."""
     captions: list[tuple[OutputTrack, deque[Packet[Any]]]] = field(default_factory=list)
     """Subtitle tracks converted from closed captions, with all their packets."""
+    earliest: Fraction = Fraction(0)
+    """When the first of the tracks begins, in seconds of the source, even if the guard omits it."""
     notes: list[str] = field(default_factory=list)
     """Notes for the user about omitted and converted tracks."""
 
@@ -102,6 +110,7 @@ def select_tracks(
     container: ContainerFormat,
     clock: StreamClock,
     options: TrackOptions,
+    guard: Guard,
 ) -> TrackSelection:
     """Decide how to write the closed captions and each track of `source` except the stylized video."""
     if container.from_zero:
@@ -116,14 +125,6 @@ def select_tracks(
     formats = {track_id: entry.format for track_id, entry in entries.items()}
     audio = find_audio_sources(source, entries)
 
-    def omit_for_location(stream: Stream, warning: str | None) -> bool:
-        """Whether to omit a track for its GPS data; `warning` is None if it has none."""
-        if warning is not None and options.strip_location:
-            omitted.setdefault("location", []).append(track_name(stream))
-        elif warning is not None and warning not in selection.notes:
-            selection.notes.append(warning)
-        return warning is not None and options.strip_location
-
     for stream in source.streams:
         if stream.index == info.stream_index:
             continue
@@ -135,9 +136,7 @@ def select_tracks(
             data = _read_cover(info.path, stream.index)
             if data is None or container.covers == "none":
                 omitted.setdefault("cover", []).append(track_name(stream))
-            elif not omit_for_location(
-                stream, location.LOCATION_NOTE if location.is_geotagged(data) else None
-            ):
+            elif _admits_cover(stream, data, guard):
                 selection.covers.append((stream, data))
         elif isinstance(stream, VideoStream):
             has_codec = stream.codec_context is not None  # else it has no size either
@@ -147,6 +146,7 @@ def select_tracks(
             pass  # FFmpeg can't write their sample descriptions; they share one note
         elif stream.type == "data" and "timecode" in stream.metadata:
             selection.timecode = stream.metadata["timecode"]
+            selection.timecode_rate_hz = entries[stream.id].timecode_rate_hz if stream.id in entries else None
             selection.reel_name = clean_metadata(stream.metadata).get("reel_name")
         elif stream.type == "data" and chapters and getattr(stream, "name", "") == "bin_data":
             pass  # the mov family's chapter track, which the muxer recreates
@@ -156,20 +156,22 @@ def select_tracks(
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
             omitted.setdefault("attachment", []).append(track_name(stream))
         elif (track := _make_track(stream, audio, first, container, options)) is not None:
-            if omit_for_location(stream, _location_note(info.path, stream)):
-                track.close()
-            else:
-                selection.tracks[stream.index] = track
+            selection.tracks[stream.index] = track
         else:
             empty = isinstance(stream, AudioStream) and stream.index not in first
             omitted.setdefault("empty audio" if empty else stream.type, []).append(track_name(stream))
+    selection.earliest = _find_earliest([track.stream for track in selection.tracks.values()])
+    _remove_private_tracks(selection.tracks, info.path, guard, options.is_written)
     for captions in extract_captions(info, clock):
         if captions is None:
             omitted.setdefault("closed caption", []).append("CTA-708")
             continue
         stream = captions.streams.subtitles[0]
+        cues = deque(packet for packet in packets_of(captions, stream) if packet.size)
+        if not guard.admits("closed captions", subtitle_risk(stream, cues)):
+            continue
         if (track := _make_track(stream, {}, {}, container, options)) is not None:
-            selection.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
+            selection.captions.append((track, cues))
             selection.notes.append(
                 "closed captions embedded in the video stream were converted to a subtitle track"
             )
@@ -178,7 +180,6 @@ def select_tracks(
     reasons = {
         "other video": "only one video track is stylized",
         "empty audio": "it contains no audio",
-        "location": "it may hold GPS positions; pass --keep-location to keep it",
     }
     for kind, names in omitted.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
@@ -322,11 +323,32 @@ def _count_extras(info: VideoInfo) -> Counter[str]:
     return +counts
 
 
-def _location_note(path: Path, stream: Stream) -> str | None:
-    """The privacy note for copying this track, if any. Timed metadata is vendor-specific and not parsed."""
-    if stream.type == "data":
-        return location.TIMED_METADATA_NOTE
-    return location.LOCATION_NOTE if location.is_gps_log(path, stream) else None
+def _find_earliest(streams: list[Stream]) -> Fraction:
+    starts = [s.start_time * s.time_base for s in streams if s.start_time is not None and s.time_base]
+    return min(starts, default=Fraction(0))
+
+
+def _admits_cover(stream: Stream, data: bytes, guard: Guard) -> bool:
+    name = f"cover ({track_name(stream)})"
+    if not guard.admits(name, Risk.IMAGE):
+        return False
+    return guard.admits(name, image_risk(data) | text_risk(stream.metadata.get("filename", "")))
+
+
+def _remove_private_tracks(
+    tracks: dict[int, OutputTrack], path: Path, guard: Guard, is_written: bool
+) -> None:
+    """Remove what the guard doesn't admit. Timed metadata is vendor-specific and not parsed."""
+    has_subtitles = any(track.stream.type == "subtitle" for track in tracks.values())
+    risks = read_subtitle_risks(path) if has_subtitles and is_written else {}
+    for index, track in list(tracks.items()):
+        stream = track.stream
+        if isinstance(stream, AttachmentStream):
+            name, risk = "attachment", attachment_risk(stream.metadata, stream.data)
+        else:
+            name, risk = f"{stream.type} track", risks.get(index, Risk.UNREADABLE)
+        if stream.type != "audio" and not guard.admits(f"{name} ({track_name(stream)})", risk):
+            tracks.pop(index).close()
 
 
 def _make_track(

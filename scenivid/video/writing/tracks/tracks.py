@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import contextlib
-import re
 from collections.abc import Iterator
 from fractions import Fraction
-from math import ceil
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import av
@@ -20,46 +19,18 @@ from scenivid.errors import count_noun
 from scenivid.video.container import open_container, packets_of, plain_text, stream_of
 from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
+from scenivid.video.rationals import to_fraction
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous, may_restart, scan_clock
-from scenivid.video.writing import location
+from scenivid.video.writing.privacy.guard import Guard
+from scenivid.video.writing.privacy.risks import tag_risks
+from scenivid.video.writing.privacy.subtitles import MAX_DEMUX_ERRORS
 from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, add_stream_copy, clean_metadata
 from scenivid.video.writing.tracks.selection import TrackOptions, TrackSelection, select_tracks
+from scenivid.video.writing.tracks.timecode import Timecode
 from scenivid.video.writing.video_track.segments import AddVideoStream
 
 if TYPE_CHECKING:  # exists in PyAV's stubs only
     from av.container.core import Chapter
-
-_TIMECODE = re.compile(r"(\d\d):(\d\d):(\d\d)([:;.])(\d\d)")
-_ROUNDING_FRAMES = Fraction(1, 10)
-"""The maximum error of frame times, in frames, in containers that count milliseconds."""
-
-
-def advance_timecode(timecode: str, seconds: Fraction, rate_hz: Fraction) -> str:
-    """The timecode of the first frame at least `seconds` after `timecode`.
-
-    A `;` before the frames marks drop-frame counting (SMPTE ST 12-1), which skips the first two numbers (four
-    at 59.94 Hz) of each minute except every tenth. An invalid timecode is returned unchanged.
-    """
-    match = _TIMECODE.fullmatch(timecode.strip())
-    nominal_rate = round(rate_hz)
-    if match is None or not seconds or nominal_rate <= 0:
-        return timecode
-    hours, minutes, secs, separator, frames = match.groups()
-    dropped = 2 * (nominal_rate // 30) if separator in ";." and nominal_rate % 30 == 0 else 0
-    total = ((int(hours) * 60 + int(minutes)) * 60 + int(secs)) * nominal_rate + int(frames)
-    total_minutes = int(hours) * 60 + int(minutes)
-    total -= dropped * (total_minutes - total_minutes // 10)
-    total += ceil(seconds * rate_hz - _ROUNDING_FRAMES)
-    if dropped:
-        frames_per_ten_minutes = 600 * nominal_rate - 9 * dropped
-        tens, rest = divmod(total, frames_per_ten_minutes)
-        total += 9 * dropped * tens
-        if rest >= 60 * nominal_rate:
-            total += dropped * (1 + (rest - 60 * nominal_rate) // (60 * nominal_rate - dropped))
-    total %= 24 * 3600 * nominal_rate
-    rest, frame = divmod(total, nominal_rate)
-    return f"{rest // 3600:02d}:{rest // 60 % 60:02d}:{rest % 60:02d}{separator}{frame:02d}"
-
 
 _SEEK_MARGIN_S = 15
 """Reading starts this long before a trimmed start, to find subtitles that are still displayed."""
@@ -67,8 +38,12 @@ _PAST_END_S = 10
 """Time after the end from which a packet counts as past it."""
 _PAST_END_PACKETS = 1000
 """Consecutive such packets after which reading stops, so that a single corrupt timestamp doesn't end it."""
-_MAX_ERRORS = 20
-"""Demuxing errors that are skipped before the source counts as ended."""
+_ROUNDING_S = Fraction(1, 1000)
+"""The error of a frame's time in containers and options that count milliseconds."""
+_REORDERED_FRAMES = 17
+"""H.264 and HEVC store at most 16 later frames before a frame."""
+_FILE_TAGS = ("filename", "mimetype")
+"""An attachment must have these, so they are checked with its content."""
 
 
 class SourceTracks:
@@ -80,7 +55,8 @@ class SourceTracks:
         Raises:
             InputError: the source can't be opened.
         """
-        self._info, self._container, self._strip_location = info, container, options.strip_location
+        self._info, self._container = info, container
+        self._guard = Guard(options.privacy)
         self._source: InputContainer | None = None
         self._selection = TrackSelection()
         self._cover_targets: list[tuple[Stream, bytes]] = []
@@ -99,7 +75,7 @@ class SourceTracks:
             if may_restart(self._source):
                 with open_container(info.path) as second_pass:
                     self._clock = scan_clock(second_pass, info.stream_index)
-            self._selection = select_tracks(self._source, info, container, self._clock, options)
+            self._selection = select_tracks(self._source, info, container, self._clock, options, self._guard)
         except BaseException:
             self.close()
             raise
@@ -111,17 +87,13 @@ class SourceTracks:
     @property
     def notes(self) -> list[str]:
         """Notes for the user about anything that could not be preserved."""
-        return self._selection.notes + [note for track in self._tracks.values() for note in track.notes()]
+        of_tracks = [note for track in self._tracks.values() for note in track.notes()]
+        return self._guard.notes + self._selection.notes + of_tracks
 
     @property
     def earliest(self) -> Fraction:
         """When the first of the tracks begins, in seconds of the source; not after 0."""
-        starts = [
-            track.stream.start_time * track.stream.time_base
-            for track in self._tracks.values()
-            if track.stream.start_time is not None and track.stream.time_base
-        ]
-        return min(starts, default=Fraction(0))
+        return self._selection.earliest
 
     @property
     def offset_units(self) -> list[int]:
@@ -135,27 +107,40 @@ class SourceTracks:
         atom = self._container.covers == "atom"
         return next((data for _, data in self._selection.covers), None) if atom else None
 
-    @property
+    @cached_property
     def metadata(self) -> dict[str, str]:
         """The file's tags, such as its title, except the timecode, which belongs to the video track."""
         kept = {} if self._source is None else _split_timecode(clean_metadata(self._source.metadata))[0]
-        return location.without_location(kept) if self._strip_location else kept
+        return self._guard.filter_tags(kept)
 
-    def video_metadata(self, after: Fraction) -> dict[str, str]:
-        """The video track's tags, with its timecode advanced by `after` seconds."""
+    def timecode(self, after: Fraction) -> Timecode | None:
+        """The timecode of the first frame that is at least `after` seconds into the source, if it has one."""
+        if self._source is None:
+            return None
+        stream = self._source.streams[self._info.stream_index]
+        assert isinstance(stream, VideoStream)
+        text = _split_timecode(stream.metadata)[1] or self._selection.timecode
+        text = text or _split_timecode(self._source.metadata)[1] or ""
+        # A mere tag counts at the video's nominal rate, which missing frames don't change.
+        rate_hz = self._selection.timecode_rate_hz or to_fraction(stream.guessed_rate or self._info.rate_hz)
+        if (first := Timecode.parse(text, rate_hz)) is None:
+            return None
+        seconds = self._find_frame(after) if after else after
+        return first.advance(seconds, self._info.rate_hz, keeps_rate=self._container.exact_end)
+
+    def video_metadata(self, timecode: Timecode | None) -> dict[str, str]:
+        """The video track's tags, with this timecode."""
         if self._source is None:
             return {}
-        stream = self._source.streams[self._info.stream_index]
-        kept, own_timecode = _split_timecode(clean_metadata(stream.metadata))
-        timecode = own_timecode or self._selection.timecode or _split_timecode(self._source.metadata)[1]
+        kept = clean_metadata(self._source.streams[self._info.stream_index].metadata)
         if self._selection.reel_name:  # FFmpeg moves it to the timecode track that it creates
             kept["reel_name"] = self._selection.reel_name
         if timecode is not None:
-            kept["timecode"] = start_timecode = advance_timecode(timecode, after, self._info.rate_hz)
+            kept = _split_timecode(kept)[0] | {"timecode": str(timecode)}
             if self._selection.timecode is not None and not self._container.exact_end:
                 self._selection.notes.append(
                     f"timecode track omitted: {self._container.suffix} can't store it, so its start "
-                    f"{start_timecode} is kept as a tag"
+                    f"{timecode} is kept as a tag"
                 )
         return kept
 
@@ -182,13 +167,13 @@ class SourceTracks:
             elif self._container.covers == "track":
                 self._cover_targets.append((add_stream_copy(output, stream), data))
         output.metadata.update(self.metadata)
-        for tags in (output.metadata, *(stream.metadata for stream in output.streams)):
-            if self._strip_location:
-                for name in tags.keys() - location.without_location(tags).keys():
-                    del tags[name]
-            elif location.has_location(tags) and location.LOCATION_NOTE not in self._selection.notes:
-                self._selection.notes.append(location.LOCATION_NOTE)
+        for stream in output.streams:
+            required = _FILE_TAGS if stream.type == "attachment" else ()
+            tags = {name: text for name, text in stream.metadata.items() if name not in required}
+            for name in tags.keys() - self._guard.filter_tags(tags).keys():
+                del stream.metadata[name]
         if chapters := _trim_chapters(self._source.chapters(), window):
+            _remove_private_titles(chapters, self._guard)
             output.set_chapters(chapters)
         return video
 
@@ -241,10 +226,23 @@ class SourceTracks:
         if self._source is not None:
             self._source.close()
 
+    def _find_frame(self, after: Fraction) -> Fraction:
+        """The time of the first frame from `after` on, which is later if frames are missing there."""
+        wanted = self._info.start + after - _ROUNDING_S
+        times = []
+        with open_container(self._info.path, skip_decode=True) as source, contextlib.suppress(FFmpegError):
+            source.seek(int(wanted * av.time_base))
+            for packet in packets_of(source, source.streams[self._info.stream_index]):
+                if packet.pts is not None and packet.pts * packet.time_base >= wanted:
+                    times.append(packet.pts * packet.time_base - self._info.start)
+                if len(times) == _REORDERED_FRAMES:
+                    break
+        return after if self._clock.discontinuities else min(times, default=after)
+
     def _demux(self, streams: list[Stream]) -> Iterator[Packet[Any]]:
         """Yield the packets that have timestamps, in file order, skipping damaged data."""
         assert self._source is not None
-        for failures in range(_MAX_ERRORS + 1):
+        for failures in range(MAX_DEMUX_ERRORS + 1):
             try:
                 for packet in make_continuous(packets_of(self._source, streams), self._clock):
                     packet.dts = packet.pts if packet.dts is None else packet.dts
@@ -270,6 +268,19 @@ def _split_timecode(metadata: dict[str, str]) -> tuple[dict[str, str], str | Non
 def _is_subtitle_gap(packet: Packet[Any]) -> bool:
     """Whether this is an empty mov_text sample, which the mov muxer recreates itself."""
     return packet.size == 2 and stream_of(packet).type == "subtitle" and bytes(packet) == b"\0\0"
+
+
+def _remove_private_titles(chapters: list[Chapter], guard: Guard) -> None:
+    """Remove the tags that the guard doesn't admit. The mov family stores no chapter without a title."""
+    risks = iter(tag_risks([tag for chapter in chapters for tag in chapter["metadata"].items()]))
+    for number, chapter in enumerate(chapters, 1):
+        tags = chapter["metadata"]
+        for name in list(tags):
+            if guard.admits(f"{plain_text(name)} of chapter {number}", next(risks)):
+                continue
+            del tags[name]
+            if name.lower() == "title":
+                tags[name] = f"Chapter {number}"
 
 
 def _trim_chapters(chapters: list[Chapter], window: TrimRange) -> list[Chapter]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import io
 import os
 import struct
+from fractions import Fraction
 
 import av
 from av.container import OutputContainer
@@ -33,7 +34,7 @@ _CUBEMAP = 2
 
 _COPIED = (
     "width", "height", "pix_fmt", "sample_aspect_ratio", "colorspace", "color_range", "color_primaries",
-    "color_trc", "extradata", "codec_tag", "profile", "framerate",
+    "color_trc", "extradata", "codec_tag", "profile", "framerate", "bits_per_coded_sample",
 )  # fmt: skip
 
 
@@ -51,10 +52,14 @@ def supported_side_data(side_data: SideData, container: ContainerFormat) -> Side
 
 
 def add_stream_with_side_data(
-    output: OutputContainer, add_encoder: AddVideoStream, codec: Codec, side_data: SideData
+    output: OutputContainer,
+    add_encoder: AddVideoStream,
+    codec: Codec,
+    side_data: SideData,
+    rate_hz: Fraction | None = None,
 ) -> VideoStream:
-    """Add a video stream with `side_data`; if that is empty, add the encoder's own stream."""
-    if side_data == SideData():
+    """Add a video stream with `side_data` and another rate than the encoder's, or else the encoder's own."""
+    if side_data == SideData() and rate_hz is None:
         return add_encoder(output)
     header = io.BytesIO(_matroska_template(codec, side_data))
     with av.open(os.devnull, "w", format=output.format.name) as null_output, av.open(header) as source:
@@ -64,6 +69,8 @@ def add_stream_with_side_data(
         for name in _COPIED:
             if (value := getattr(encoder, name)) is not None:
                 setattr(stream.codec_context, name, value)
+        if rate_hz is not None:
+            stream.codec_context.framerate = rate_hz
         stream.time_base = encoder.time_base
     return stream
 

@@ -1,0 +1,135 @@
+"""Whether a text reads as a geographic position.
+
+No camera's wording is listed. A useful position needs two precise numbers, whatever surrounds them. So the
+numbers with a known, harmless meaning are removed, and no two precise ones may remain close together.
+Coarser numbers count only in a notation that marks them as coordinates.
+"""
+
+from __future__ import annotations
+
+import html
+import re
+import unicodedata
+from itertools import pairwise
+from urllib.parse import unquote
+
+_MAX_DISTANCE = 200
+"""Characters between the two numbers of a position, which is enough for a few cues of dialogue."""
+
+
+def _any_of(*patterns: str) -> re.Pattern[str]:
+    return re.compile("|".join(patterns), re.IGNORECASE)
+
+
+_START = r"(?<!\d)(?<!\d\.)"
+"""The start of a number, as opposed to a later part of a date or a version."""
+_UNITS = (
+    r"[kcm]?m(?!/h)|km/h|mph|mi|miles?|ft|feet|(?:kilo|centi|milli)?(?:met(?:er|re)s?|grams?|seconds?)|sec|ms"
+    r"|kg|[kmg]?hz|fps|db|[kmg]b|percent|dollars?|euros?"
+)
+_AMOUNT = r"(?:\d{1,9}\.\d{1,5}|\d{1,3},\d{1,5}|(?<!\d,)\d{1,9})"
+_ORDINARY = _any_of(
+    r"(?<![\d.])\d\d?:[0-5]\d:[0-5]\d(?:[.,:;]\d++(?!\.\d))?",  # a time or a timecode
+    r"(?<![\w.])\d\d?:[0-5]\d[.,]\d{1,3}(?![.]?\d)",  # a lap time
+    r"(?<![\d.,])(?:19|20)\d\d[01]\d[0-3]\d(?![.]?\d)",  # a date without separators
+    rf"{_START}{_AMOUNT} ?(?:[%€]|(?:{_UNITS})\b)(?![ :=]{{0,3}}\d)",  # else the unit is the next number's
+    rf"[$€£¥] ?{_AMOUNT}(?![.,;]?\d)",
+    r"\bS\d{1,4}E\d{1,4}\b(?![.,]\d)",  # an episode
+)
+_STYLING = _any_of(
+    r"\\(?:pos|move|org|fade?|i?clip|t)\([-\d.,\smlb]*",
+    r"\\(?:fr[xyz]?|fsc[xy]|fsp?|fa[xy]|[xy]?bord|[xy]?shad|blur|be|k[fo]?)-?[\d.]+",
+    r"\bm -?[\d.]+ -?[\d.]+ [lb](?: +(?:[mnlbspc]\b|-?[\d.]+))+",
+)
+"""The override tags and drawings of ASS subtitles, whose numbers are pixels."""
+_MARKUP = re.compile(r"</?[a-z][^<>]{0,200}>|\{[^{}]{0,200}\}", re.IGNORECASE)
+
+_DEGREES = r"(?:[°*度]|d(?:eg(?:rees?)?)?|grad)"
+_MINUTES = r"(?:['′’‘分]|m(?:in(?:utes?)?)?\b|m(?=\d))"
+_SEXAGESIMAL = r"[0-5]?\d(?:[.,]\d{1,9})?"
+_PRECISE_DECIMAL = rf"{_START}(?:\d{{1,8}}\.|\d{{1,3}}[,٫])(?!0+\b)\d{{4,}}+(?!\.\d)"
+_PRECISE = _any_of(
+    _PRECISE_DECIMAL,
+    rf"{_START}\d{{1,3}}[.,]\d{{3}} ?°",
+    rf"{_START}\d{{1,3}} ?{_DEGREES} ?{_SEXAGESIMAL} ?{_MINUTES}",
+    rf"{_START}\d{{1,3}} ?° ?[0-5]?\d[ .,]\d+",
+    rf"{_START}\d{{1,3}} [0-5]?\d(?: [0-5]?\d\.\d+|\.\d{{3}})",  # degrees and minutes without signs
+    rf"{_START}\d{{1,3}}/1,? ?\d+/10*,? ?\d+/10*\b",  # the rationals of EXIF
+)
+
+_ANGLE = (
+    rf"{_START}(?:\d{{1,5}}[.,]\d{{2,}}+|\d{{4,10}}|\d{{1,3}}(?:[.,]\d)?(?= ?(?:°|度|deg))"
+    rf"|\d{{1,3}}(?=[ :;,-]\d\d?[ :;,.-]\d))(?: ?{_DEGREES})?(?:\W{{1,3}}{_SEXAGESIMAL}){{0,2}}"
+)
+"""A number that is too detailed for a count, with any minutes and seconds."""
+_NORTH = r"(?<![a-z])(?:[NS]|north|south|nord|süd|sud|norte|sur)(?![a-z])"
+_EAST = r"(?<![a-z])(?:[EWO]|east|west|ost|est|ouest|o?este)(?![a-z])"
+_GAP = r"\W{0,6}(?:(?:and|by) )?"
+_LABELS = (
+    r"(?<![a-z])(?:gps ?)?(?:lat(?:itud[eo]?)?|lon(?:gitud[eo]?)?|lng|gps|gnss|coord(?:inate)?s?"
+    r"|breite(?:ngrad)?|längengrad|широта|долгота)|[纬緯经経]度|北[纬緯]|[东東][经経]|위도|경도"
+)
+_THREE_DECIMALS = r"\d{1,3}\.(?!\d00\b)\d{3,}+"
+_LONG_INTEGER = r"(?!\d{1,3}0+\b)0?[1-9]\d{5,9}(?!\d)"
+"""Round numbers, such as 1.500 and 2500000, are amounts."""
+_PLUS_DIGIT = "[2-9CFGHJMPQRVWX]"
+_NOTATION = _any_of(
+    *(
+        pattern
+        for first, second in ((_NORTH, _EAST), (_EAST, _NORTH))
+        for pattern in (
+            rf"{_ANGLE}\W{{0,3}}{first}{_GAP}{_ANGLE}\W{{0,3}}{second}",
+            rf"{first}\W{{0,3}}{_ANGLE}{_GAP}{second}\W{{0,3}}{_ANGLE}",
+        )
+    ),
+    rf"(?:{_LABELS})[\"']? ?[:=(>][\s\"'(]{{0,3}}[NSEW+-]?\W{{0,2}}\d",
+    rf"(?:{_LABELS})\W{{0,4}}[NSEW]?(?:\d{{1,5}}[.,]\d\d|\d{{1,3}} ?°|\d{{6}})",
+    # Three decimals suffice if nothing but signs lies between the numbers.
+    rf"{_START}{_THREE_DECIMALS}(?-i:[\s,;/|NSEW+-]{{1,5}}){_THREE_DECIMALS}(?!\.\d)",
+    rf"{_START}\d{{1,3}}[.,]\d\d ?°[\s,;/+-]{{1,4}}\d{{1,3}}[.,]\d\d ?°",
+    r"[+-]\d{2,6}(?:\.\d+[+-]\d{3,7}\.\d|[+-]\d{3,7}(?:[+-]\d+)?/(?!\d))",  # ISO 6709
+    r"(?:G[PNLAB]|BD)(?:RMC|GGA|GLL|GNS),",  # NMEA 0183
+    # Projected metres, as in UTM, or degrees that are scaled to integers.
+    rf"{_START}{_LONG_INTEGER}(?:\.\d+)?[\s,;/|:=mNSEWXY+-]{{1,8}}{_LONG_INTEGER}",
+    r"\b\d\d? ?[C-X] \d{6,7}\D{1,5}\d{7}\b",  # UTM
+    r"\b\d\d?(?-i:[C-X] ?[A-Z]{2}) ?\d{3,5} ?\d{3,5}\b",  # MGRS
+    r"\b(?-i:[HNOST][A-Z]) ?\d{5} ?\d{5}\b",  # the British national grid
+    rf"\b(?=\d*[A-Z]){_PLUS_DIGIT}{{4,8}}\+{_PLUS_DIGIT}{{2,5}}\b",  # a plus code
+    r"\b(?-i:[A-R]{2}\d\d[a-x]{2})\b",  # a Maidenhead locator
+    r"\bgeo:[+-]?\d|\bgeohash\W{1,3}\w|(?<![:/])///\w+\.\w+\.\w+",
+    # A short link hides its numbers.
+    r"\bmaps?\.\w+\.\w|\w\.[a-z]{2,3}/maps?\b|\b(?:openstreetmap|osm|waze|w3w|what3words|amap|mapy)\.\w+/",
+)
+
+
+def reads_as_position(text: str) -> bool:
+    """Whether any part of the text may be a position, also across lines and inside or across markup."""
+    text = _STYLING.sub(" ", _normalize(text))
+    return any(map(_has_position, {text, _MARKUP.sub("", text)}))
+
+
+def has_precise_decimals(text: str) -> bool:
+    """The one test of `reads_as_position` that random bytes don't pass by chance."""
+    return _has_pair(re.compile(_PRECISE_DECIMAL), text)
+
+
+def _normalize(text: str) -> str:
+    """Resolve escapes, and reduce the variants of digits, signs and spaces to one each."""
+    text = html.unescape(unquote(text)).replace("º", "°").replace("˚", "°").replace("−", "-")
+    text = unicodedata.normalize("NFKC", text)
+    text = re.sub(r"[\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]", "", text)  # invisible characters
+    return re.sub(r"(?:\s|\\[Nnh])+", " ", text)
+
+
+def _has_position(text: str) -> bool:
+    # A time may be the minutes and seconds of an angle, so notations keep those.
+    measured = _ORDINARY.sub(lambda match: match[0] if ":" in match[0] else "#x#", text)
+    return bool(_NOTATION.search(measured)) or _has_pair(_PRECISE, _ORDINARY.sub("#", text))
+
+
+def _has_pair(number: re.Pattern[str], text: str) -> bool:
+    """Whether two different numbers of this kind are close together."""
+    return any(
+        first[0] != second[0] and second.start() - first.end() <= _MAX_DISTANCE
+        for first, second in pairwise(number.finditer(text))
+    )

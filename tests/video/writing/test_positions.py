@@ -1,0 +1,125 @@
+"""Positions are recognized in any notation and wording, and ordinary numbers are not."""
+
+import random
+
+import pytest
+
+from scenivid.video.writing.privacy.positions import reads_as_position
+
+POSITIONS = r"""
+RTK (23.456789, 12.345678, 15), HOME (23.456700, 12.345600, 3.2m)
+GPS(W: 23.456789, N: 12.345678, 30)
+F/2.8, SS 320, ISO 100, GPS (8.5, 47.3, 19), D 24.1m
+[latitude: 48.85] [longitude: 2.29]
+2026/05/01 12:30:15,48.857700,2.295000,35
+12:30:15 48,8577 2,2950 54 km/h
+48.858, 2.294
+48.8577 2.2950 km/h: 35
+48,8577 2,2950,35m
+$48.8577,2.2950
+48.858N2.294E
+33.87s 151.21e
+48,86 N 2,29 O
+N48.86 E2.29
+48°N 2°E
+48.86°, 2.29°
+48°51'27.7"N 2°17'40.2"E
+48º 51′ 27″, 2º 17′ 40″
+48 deg 51' 27.70", 2 deg 17' 40.20"
+48d51m27s 2d17m40s
+48 degrees 51 minutes north, 2 degrees 17 minutes east
+48:51:27N 2:17:40E
+N 48 51 27 E 002 17 40
+48 51.462, 2 17.670
+4851N 00217E
+48/1 51/1 2772/100, 2/1 17/1 4020/100
+北緯35度39分 東経139度44分
+４８．８５７７，２．２９５０
+٤٨٫٨٥٧٧ ٢٫٢٩٥٠
+$GNGLL,4851.46,N,00217.67,E,123519,A
+A,010526,123015.000,4851.4620,N,00217.6700,E,0.0
++48.86+002.29/
++4851+00217/
+488577123 22950456
+31U 448251 5411932
+448251mE 5411932mN
+31UDQ4825111932
+31U DQ 482 119
+TQ 30080 80850
+8FW4V75V+8Q
+V75V+8Q Paris
+JN18du
+geo:48.9,2.3
+https://maps.app.goo.gl/abcDEF
+https://www.google.com/maps/place/Tower
+https://example.org/?q=48%2E8577%2C2%2E2950
+///prices.slippery.traps
+<trkpt lat="48.9" lon="2.3"/>
+48.<b>85</b>77 2.{\i1}29{\i0}50
+{48.8577 2.2950}Hello
+48.86 N\N2.29 E
+48&#46;8577 2&#46;2950
+"""
+ORDINARY = r"""
+It costs 12.50, or 13.75 with tax.
+Between 1,250 and 2,500, or 1,234,567.89 at most.
+1.000, 2.000, 3.000 Leute
+Pi is 3.14159. Yes, 3.14159!
+He ran 9.5812 seconds, she 10.4923 seconds.
+Laps: 1:23.456, 1:22.987
+12.345s, 12.567s
+00:01:02,345 --> 00:01:04,567
+10:00:00:20 16:37:10;28
+2026-05-01T12:30:15.123456Z 2026-05-01T12:31:16.654321Z
+01.05.2026 - 03.06.2026
+VID_20260501_123015 20260501 123015
+Version 1.2.3456, then 10.0.19041.1234
+192.168.100.123, 192.168.100.124
+Call 555-0123 or +49 170 1234567.
+S01E02, S2024E0101
+Take the 101 N, then the 280 W.
+From the 1990s, e.g. 1995.
+It's 25° outside, 36.6° inside, and I turned 180°.
+Bake at 180 degrees, 20 minutes.
+23.976 fps, 29.970 fps, 1920x1080, 1920,1080
+$1.2345 against €1.1234
+1000000, 2500000
+2345+67 = 2412
+How long? 2.50 hours. Give me some latitude, 5 minutes.
+F/2.8, SS 320.00, ISO 100, EV -0.3, H 12.50m
+<font size="28" color="#112233">Hello</font> https://example.org/watch?v=a1B2c3
+"""
+
+
+@pytest.mark.parametrize("text", POSITIONS.strip().splitlines())
+def test_a_position_is_recognized(text):
+    assert reads_as_position(text)
+
+
+def test_ordinary_numbers_are_no_position_alone_or_together():
+    lines = ORDINARY.strip().splitlines()
+    assert [line for line in lines if reads_as_position(line)] == []
+    assert not reads_as_position("\nAnd then:\n".join(lines))
+
+
+def test_no_wording_hides_two_precise_numbers():
+    rng = random.Random(0)
+    words = [
+        "",
+        "RTK(",
+        "P=",
+        "Y:",
+        "0,",
+        "Ort ",
+        "位置",
+        "[",
+        "<i>",
+        "\n",
+        "12:30:15 ",
+        "ISO 100, H 3.5m | ",
+    ]
+    for _ in range(500):
+        numbers = [f"{rng.uniform(-limit, limit):.{rng.randint(4, 9)}f}" for limit in (90, 180)]
+        numbers = [number.replace(".", rng.choice(".,")) for number in numbers]
+        text = rng.choice([" ", ", ", ";", "/", "\n"]).join(rng.choice(words) + number for number in numbers)
+        assert reads_as_position(text), text
