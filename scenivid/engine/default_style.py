@@ -13,7 +13,7 @@ from scenivid.styles.paths import unshadow_preset
 if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
-HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
+_HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
 """The effect that lies in the part that `--only` leaves as filmed."""
 
 
@@ -39,10 +39,15 @@ def resolve_default(settings: StylizeSettings, stylizer: Stylizer | None = None)
         return settings
     if stylizer is not None or settings.painted_film is not None:  # these get no drawing and no grade
         return with_default(settings, PLAIN_STYLE)
-    # The source's highlights would show through a painted sky, and paints don't follow another palette.
-    conflicts = settings.hdr == "keep" or settings.like is not None
-    if (conflicts and not settings.character) or default_style() != DEFAULT_STYLE:
+    if default_style() != DEFAULT_STYLE:
         return with_default(settings, SCENE_STYLE)
-    if (hidden := HIDDEN_BY_ONLY.get(settings.only)) in settings.look.inherited:
-        return merge_settings(settings, {str(hidden): "keep"})
-    return settings
+    unwanted = find_unwanted_effects(settings.only, settings.hdr, settings.like is not None)
+    kept = {effect: "keep" for effect in unwanted if effect in settings.look.inherited}
+    return merge_settings(settings, kept) if kept else settings
+
+
+def find_unwanted_effects(only: str | None, hdr: str | None, has_palette: bool) -> set[str]:
+    """The effects that the default style leaves out with these options."""
+    hidden = {_HIDDEN_BY_ONLY[only]} if only in _HIDDEN_BY_ONLY else set()
+    # The source's highlights would show through a painted sky, which doesn't follow another palette either.
+    return hidden | {"sky"} if hdr == "keep" or has_palette else hidden

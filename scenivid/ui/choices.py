@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any
 from scenivid.cli.job_settings import resolve_settings
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
-from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
+from scenivid.engine.default_style import default_style, find_unwanted_effects
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, resolve_times
 from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command
-from scenivid.options import DEFAULT_STYLE, LOOK_OPTIONS, OPTIONS, PROPAGATIONS, SCENE_STYLE
+from scenivid.options import LOOK_OPTIONS, OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
 from scenivid.styles.zoo import entries
@@ -177,17 +177,9 @@ class Choices(_StyleOptions):
         """Use the style that the command line would use with these options."""
         if style := configured_style():
             return replace(self, style=style)
-        settings = StylizeSettings(
-            hdr=self.hdr or StylizeSettings.hdr,
-            like=Path(self.like) if self.like else None,
-            character=self.character or (),
-        )
-        changes: dict[str, Any] = {
-            "style": DEFAULT_STYLE if resolve_default(settings).look.is_default else SCENE_STYLE
-        }
-        if (hidden := HIDDEN_BY_ONLY.get(self.only)) and getattr(self, hidden) is None:
-            changes[hidden] = "keep"
-        return replace(self, **changes)
+        unwanted = find_unwanted_effects(self.only, self.hdr, bool(self.like))
+        changes: dict[str, Any] = {effect: "keep" for effect in unwanted if getattr(self, effect) is None}
+        return replace(self, style=default_style(), **changes)
 
     @property
     def uploads(self) -> dict[str, str]:

@@ -92,9 +92,10 @@ def test_a_callers_model_gets_no_drawing_grade_or_note(clip, tmp_path):
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ({"hdr": "keep"}, ("scene", None, None)),
-        ({"like": "palette.png"}, ("scene", None, None)),
-        ({"like": "palette.png", "sky": "day"}, ("scene", "day", None)),
+        ({"hdr": "keep"}, ("anime", "keep", "anime")),
+        ({"like": "palette.png"}, ("anime", "keep", "anime")),
+        ({"like": "palette.png", "sky": "day"}, ("anime", "day", "anime")),
+        ({"like": "palette.png", "only": "background"}, ("anime", "keep", "keep")),
         ({"hdr": "keep", "style": "anime"}, ("anime", "auto", "anime")),
         ({"only": "people"}, ("anime", "keep", "anime")),
         ({"only": "background"}, ("anime", "auto", "keep")),

@@ -70,10 +70,11 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
 
 
 @pytest.mark.parametrize(
-    ("values", "style"), [({}, "anime"), ({"hdr": "keep"}, "scene"), ({"like": "upload:a"}, "scene")]
+    ("values", "sky"), [({}, None), ({"hdr": "keep"}, "keep"), ({"like": "upload:a"}, "keep")]
 )
-def test_a_request_without_a_style_gets_the_default_of_the_command_line(values, style):
-    assert Choices.from_json(values).style == style
+def test_a_request_without_a_style_gets_the_default_of_the_command_line(values, sky):
+    choices = Choices.from_json(values)
+    assert (choices.style, choices.sky, choices.faces) == ("anime", sky, None)
 
 
 def test_a_request_without_a_style_draws_nothing_in_the_part_that_stays_as_filmed():
