@@ -31,6 +31,7 @@ from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.overlays.copying import Grade
+from scenivid.stages.overlays.faces import search_tiles
 from scenivid.stages.overlays.late import KeepLateCaptions
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.pipeline import Stage, check_order
@@ -94,7 +95,7 @@ def list_stages(
     if plan.keeps_captions:
         keep = KeepCaptions(backend, _overlay_grade(request), workers)
         reuses = plan.schedule.kind == "inbetweens"
-        stages.append(KeepLateCaptions(keep, _content_reader(request, plan)) if reuses else keep)
+        stages.append(KeepLateCaptions(keep, _content_reader(request, plan, persons)) if reuses else keep)
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too
         stages.append(FillGaps("hold", hold_drawing, workers, provides="holds"))
     if settings.outside == "transparent":
@@ -116,7 +117,7 @@ def analysis_stages(
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
     schedule = plan.schedule if plan.consistency else None
     automatic = request.settings.auto_exposure == "on"
-    reader = _content_reader(request, plan) if plan.overlays else None
+    reader = _content_reader(request, plan, persons) if plan.overlays else None
     stages: list[Stage] = [
         Analyse(backend, schedule, estimator, plan.effort, is_prestylized, plan.step_motion, workers, reader)
     ]
@@ -248,10 +249,13 @@ def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel
     return host_scene(request, plan, models)
 
 
-def _content_reader(request: Request, plan: Plan) -> ContentReader:
-    if _is_on_cuda(request, plan):
-        return ContentReader(plan.format.size, overlays.cuda_overlay_network(request.device))
-    return ContentReader(plan.format.size, host_overlays(request, plan))
+def _content_reader(request: Request, plan: Plan, persons: FollowPersons | None) -> ContentReader:
+    is_on_cuda = _is_on_cuda(request, plan)
+    network = overlays.cuda_overlay_network(request.device) if is_on_cuda else host_overlays(request, plan)
+    if persons is None or not plan.keeps_captions:
+        return ContentReader(plan.format.size, network)
+    face_finder = partial(search_tiles, persons.tracker.models, request.pixel_aspect)
+    return ContentReader(plan.format.size, network, face_finder)
 
 
 def _overlay_grade(request: Request) -> Grade | None:

@@ -58,6 +58,10 @@ class Bars:
     def __bool__(self) -> bool:
         return any(astuple(self))
 
+    def lacks(self, other: Bars) -> bool:
+        """Whether one of the other bars is missing from these."""
+        return any(theirs and not own for own, theirs in zip(astuple(self), astuple(other), strict=True))
+
     def content(self, size: tuple[int, int], of: tuple[int, int] | None = None) -> tuple[slice, slice]:
         """Rows and columns that surely show the image.
 
@@ -125,6 +129,10 @@ class BarDetector:
             bars = Bars(*map(min, astuple(bars), astuple(_detect(luma) or Bars())))
         bars = _widen(bars, luma)
         return BarDetector(bars, True, bars)
+
+    def narrowed_to(self, bars: Bars) -> BarDetector:
+        """The state in which the last frame has only these bars. The others don't return in dark frames."""
+        return self if bars == self.bars else BarDetector(bars, self.settled, bars)
 
     def as_array(self) -> NDArray[np.int64]:
         """The state as integers, for saving."""

@@ -28,6 +28,8 @@ class Handover:
     """Presentation time at which the last transition since a cut came to rest in another shot."""
     flash: bool = False
     """Whether the frame is suddenly brighter. Nothing is learned from it, as the old light may return."""
+    opens_bar: bool = False
+    """Whether a bar has become part of the image in this frame, so that it may show a new face."""
 
     def with_content_since(self, elapsed_s: float) -> Handover:
         """The handover for a part of the image whose content began to change `elapsed_s` ago."""

@@ -116,23 +116,28 @@ class PeopleTracker:
         handover: Handover,
         overlays: Array | None = None,
         detections: list[FaceDetection] | None = None,
+        has_inset: bool = False,
     ) -> People:
         """The people after one more frame, which has square pixels.
 
         `motion` leads to the previous frame, and `overlays` is as in `Matte`. `detections` is the result of
-        `search_frame`, if the caller already has it.
+        `search_frame`, if the caller already has it. `has_inset` says that a picture has just appeared
+        in the frame, which is then searched and drawn at once, as after a cut.
         """
         now = before.advance_clock(time_s)
         if detections is None:
-            is_due = is_worth_searching(matte, before.frames)
-            detections = search_frame(self.models, source, before.frames) if is_due else []
+            frames = 0 if has_inset else before.frames
+            is_due = is_worth_searching(matte, frames)
+            detections = search_frame(self.models, source, frames) if is_due else []
         tracks = [_continue_track(one, handover) for one in before.faces.values()]
         tracker = FaceTracker(self.models, source, motion, now.step, self.most_faces)
         tracks = tracker.follow(tracks, detections)
         meshes = [one.face for one in tracks if one.has_mesh]
         faces, heads = {}, {}
+        sudden = {track.number for track in tracks if has_inset and track.number not in before.faces}
         for track in tracks:
-            seen, head = self._observe(before, now, track, meshes, source, overlays, handover, now.step)
+            step = 1.0 if track.number in sudden else now.step
+            seen, head = self._observe(before, now, track, meshes, source, overlays, handover, step)
             if not self._is_false_face(before, seen, head):
                 faces[track.number], heads[track.number] = seen, head
         places = {
@@ -140,6 +145,7 @@ class PeopleTracker:
             for number, one in faces.items()
         }
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
+        persons = [replace(one, is_successor=True) if one.track in sudden else one for one in persons]
         for index, person in enumerate(persons):
             if person.track is None or person.unseen_s:
                 continue

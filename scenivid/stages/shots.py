@@ -21,6 +21,7 @@ from scenivid.motion.handover import Handover
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector
 from scenivid.stages.analyse.transitions import TransitionDetector
+from scenivid.stages.copy_guard import limit_bars
 
 State = Mapping[str, Any]
 States = tuple[tuple[str, object], ...]
@@ -142,9 +143,11 @@ class ShotTracker:
         cut = lead_in is not None
         if lead_in and self._bars is not None:
             self._bars = BarDetector.of_array(np.array(lead_in.bars))
+        bars = before_bars = Bars()
         if self._bars is not None:
-            self._bars = self._bars.after(luma, cut)
-        bars = Bars() if self._bars is None else self._bars.bars
+            before_bars, detector = self._bars.bars, self._bars.after(luma, cut)
+            bars = limit_bars(detector.bars, luma)
+            self._bars = detector.narrowed_to(bars)
         handover = Handover()
         if self._transitions is not None:
             content = thumbnail[bars.content(luma.size, thumbnail.shape[:2])]
@@ -154,7 +157,7 @@ class ShotTracker:
                 self._transitions = TransitionDetector.begin_shot(content, float(time_s), lead_in.transition)
             else:
                 self._transitions = self._transitions.after(content, float(time_s), cut=False)
-            handover = self._transitions.handover
+            handover = replace(self._transitions.handover, opens_bar=not cut and bars.lacks(before_bars))
         return ShotStatus(cut, bars, replace(self._advance(checksum, cut, before), lead_in=lead_in), handover)
 
     def skip(self, checksum: int, time_s: Fraction) -> SegmentEdges:

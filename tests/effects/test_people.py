@@ -15,6 +15,7 @@ from scenivid.engine.resume.states import load_states, save_states
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import View, follow
+from scenivid.motion.handover import Handover
 from scenivid.perception.faces import facial_hair
 from scenivid.perception.faces.detection import is_worth_searching, tiles_due
 from scenivid.perception.faces.head import LIP_MARGIN
@@ -22,6 +23,7 @@ from scenivid.perception.faces.landmarks import with_eyes
 from scenivid.perception.labels.label_map import Label
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, MOUTH
+from scenivid.perception.people_tracker import People, PeopleTracker
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
 CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
@@ -696,6 +698,14 @@ def test_people_enter_and_leave(monkeypatch):
         drawn(layer, studio, Actor(300, 45, 28), *[Actor(60 + 2 * frame, 45, 26)] * (2 <= frame < 30))
         counts.append(sum(one.visibility.eyes[0].level for one in layer.people.faces.values()))
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
+
+
+@pytest.mark.parametrize("has_inset", [False, True])
+def test_the_face_in_a_picture_that_appears_is_drawn_at_once(studio, has_inset):
+    tracker, nobody = PeopleTracker(studio, studio.parser), Matte(*np.zeros((4, 20, 20), np.float32))
+    source = studio.scene(Actor()).source
+    found = tracker.track(People(frames=5), source, 0.2, None, nobody, Handover(), has_inset=has_inset)
+    assert [seen.visibility.drawn.level for _, seen in found.with_faces] == [1] * has_inset
 
 
 def test_a_restored_layer_gives_the_same_pixels(studio, tmp_path):

@@ -131,6 +131,20 @@ def test_bars_that_slide_in_during_a_shot_stay_black(way: str) -> None:
         assert plane[bar : HEIGHT - bar].min() > 120
 
 
+@pytest.mark.parametrize("way", WAYS)
+def test_a_bar_is_stylized_from_the_frame_in_which_a_picture_appears_in_it(way: str) -> None:
+    empty = np.rint(100 + 20 * texture(HEIGHT, WIDTH)[0].numpy()).astype(np.uint8)
+    empty[:, :26] = empty[:, -26:] = 0
+    occupied = empty.copy()
+    occupied[:, 2:22, 20:44] = 20 + 2 * np.arange(24)
+    frames = [empty, occupied, occupied, empty]
+    whole = run_stages(frames, way)
+    assert [shown[0][12, 32] > 150 for shown in planes(whole)] == [False, True, True, True]
+    assert all(shown[0][-1].max() <= 16 for shown in planes(whole))
+    (states,) = [part.segment.after for part in whole if part.segment.ends]
+    assert np.array_equal(planes(run_stages(frames[3:], way, 3, states))[0][0], planes(whole)[3][0])
+
+
 def without(state: Any) -> dict[str, Any]:
     return {name: value for name, value in state.items() if name != "bars"}
 

@@ -1,4 +1,4 @@
-"""No overlay uncovers a face that is drawn, whatever the network says."""
+"""No overlay, bar or margin shows a filmed face, whatever the network says."""
 
 from dataclasses import replace
 from fractions import Fraction
@@ -16,9 +16,11 @@ from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
+from scenivid.stages.bars import Letterboxed, clip_luma, restore_bars
 from scenivid.stages.frame import Frame
 from scenivid.stages.overlays.late import KeepLateCaptions
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
+from scenivid.stages.shots import ShotTracker
 
 SIDE = 160
 PORTRAITS = cv2.resize(
@@ -119,6 +121,132 @@ def test_random_overlays_never_show_the_filmed_face(seed):
         is_filmed = np.abs(np.int16(result) - bare).max(2) < 12
         assert (is_filmed & ~shape)[FACE].mean() < 0.01
         assert measure_likeness(result, bare) < 0.02
+
+
+def draw_inset(rng, side):
+    """A profile picture or a camera window, and where it is opaque."""
+    face = portrait(rng.integers(2), rng.choice(EXPOSURES))
+    shape = np.hypot(*(np.indices((side, side)) - side / 2)) < side / rng.choice([1, 2])
+    return cv2.resize(face, (side, side), interpolation=cv2.INTER_AREA), shape
+
+
+def paste(image, inset, x, y):
+    """Return the image with the inset, and the middle of its face."""
+    (face, shape), image = inset, image.copy()
+    side = len(face)
+    image[y : y + side, x : x + side][shape] = face[shape]
+    return image, np.s_[y + side // 3 : y + 3 * side // 4, x + side // 3 : x + 2 * side // 3]
+
+
+def compress(image):
+    return cv2.imdecode(cv2.imencode(".jpg", image, [cv2.IMWRITE_JPEG_QUALITY, 80])[1], cv2.IMREAD_COLOR)
+
+
+def render_bars(images):
+    """The results of one shot that is drawn green, and whether a bar opens in each frame."""
+    tracker, results, opens = ShotTracker(transitions=True), [], []
+    for number, image in enumerate(images):
+        clip = as_clip(image)
+        status = tracker.observe(np.full((32, 32, 3), 99, np.uint8), clip_luma(clip), Fraction(number, 25))
+        drawn = as_clip(np.full_like(image, DRAWN[0, 0]))
+        results.append(restore_bars(drawn, [Letterboxed(clip, status.bars)]).array[0].transpose(1, 2, 0))
+        opens.append(status.handover.opens_bar)
+    return results, opens
+
+
+def letterbox(rng, level, is_upright):
+    """Footage between bars of 100 pixels, one of which has a caption."""
+    image = np.full((400, 400, 3), level, np.uint8)
+    image[100:300] = cv2.resize(rng.integers(60, 190, (8, 16, 3), np.uint8), (400, 200))
+    ink = YELLOW if level == 0 and rng.integers(2) else (255 - level,) * 3
+    cv2.putText(image, "Go on now", (20, 360), 0, rng.uniform(0.5, 1.3), ink, rng.integers(1, 4), cv2.LINE_AA)
+    return image if is_upright else image.transpose(1, 0, 2)
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_random_bars_and_margins_never_show_the_filmed_face(seed):
+    rng = np.random.default_rng(seed)
+    is_upright, first = seed % 3 > 0, seed % 5 % 3
+    empty = letterbox(rng, [0, 255][seed % 2], is_upright)
+    side = rng.integers(28, 90)
+    along, depth = rng.integers(0, 400 - side), rng.integers(0, 100 - side // 2)
+    occupied, face = paste(empty, draw_inset(rng, side), *(along, depth)[:: 1 if is_upright else -1])
+    images = [compress(occupied if first <= number < 3 else empty) for number in range(4)]
+    results, opens = render_bars(images)
+    for result, image in zip(results[:first], images, strict=False):
+        assert np.array_equal(result[:90, :90], image[:90, :90])
+    assert all((result[face] == DRAWN[0, 0]).all() for result in results[first:3])
+    assert opens == [0 < number == first for number in range(4)]
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_bars_with_captions_are_copied(seed):
+    image = compress(letterbox(np.random.default_rng(seed), [0, 255][seed % 2], True))
+    ((result,), _) = render_bars([image])
+    assert np.array_equal(result[:90], image[:90]) and np.array_equal(result[310:], image[310:])
+
+
+class Detector:
+    """Finds the face of an inset in a tile that shows all of it at a usable size."""
+
+    def __init__(self, corners, side):
+        self.corners, self.side, self.searched = corners, side, []
+
+    def __call__(self, source, tiles):
+        self.searched.append(number := int(source.pts[0]))
+        if self.corners[number] is None:
+            return []
+        centre, unit = (self.corners[number] + self.side * CENTRE / SIDE) / SIDE, self.side * UNIT / SIDE**2
+        reaches = [(abs(tile.centre - centre).max() + unit, tile.side) for tile in tiles]
+        is_seen = any(reach < side / 2 and unit > side / 30 for reach, side in reaches)
+        return [HeadPlace(centre, np.full(2, unit))] * is_seen
+
+
+def render_shot(images, probabilities, detector, late=()):
+    """As `render`, for a shot in which nobody is tracked. The network sees the `late` frames afterwards."""
+    seen = iter([0 * one if number in late else one for number, one in enumerate(probabilities)])
+    find = FindOverlays(ContentReader((SIDE, SIDE), lambda _: next(seen), detector))
+    network = Mock(side_effect=[probabilities[number] for number in reversed(late)])
+    keep = KeepLateCaptions(KeepCaptions(Mock()), ContentReader((SIDE, SIDE), network, detector))
+    frames = []
+    for number, image in enumerate(images):
+        source = replace(as_clip(image), pts=(Fraction(number),))
+        frame = find(Frame(source, number, cut=not number, result=as_clip(DRAWN)))
+        frames += keep(replace(frame, reuses_overlays=number in late))
+    return frames
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_random_overlays_that_appear_never_show_their_face(seed):
+    rng = np.random.default_rng(seed)
+    side, first = rng.integers(32, 100), rng.integers(1, 3)
+    inset, footage = draw_inset(rng, side), np.full_like(DRAWN, (90, 130, 200))
+    start, speed = rng.integers(12, SIDE - side - 12, 2), rng.integers(-3, 4, 2) * (seed % 2)
+    corners = [start + number * speed for number in range(FRAMES)]
+    mattes = [paste(0 * footage, (0 * inset[0] + 1, inset[1]), *corner)[0][..., 0] for corner in corners]
+    # The picture comes with its overlay, is found late, or replaces a plain placeholder.
+    late, has_placeholder = [first] * (seed % 3 == 1), seed % 3 == 2
+    shown = [paste(footage, inset, *corner) for corner in corners]
+    images = [overlay(footage, matte * has_placeholder, WHITE) for matte in mattes[:first]]
+    images += [image for image, _ in shown[first:]]
+    probabilities = [np.float32(one * (has_placeholder or n >= first)) for n, one in enumerate(mattes)]
+    frames = render_shot(images, probabilities, Detector([None] * first + corners[first:], side), late)
+    for frame, (image, face) in zip(frames[first:], shown[first:], strict=True):
+        result = frame.result.array[0].transpose(1, 2, 0)
+        assert (np.abs(np.int16(result) - image).max(2) < 12)[face].mean() < 0.02
+    assert frames[first + len(late)].own_overlays.has_new_face
+
+
+def test_only_a_picture_that_is_new_costs_a_search():
+    text, (inset, shape) = draw_shape("text", 80, 140), draw_inset(np.random.default_rng(0), 64)
+    captioned = overlay(np.full_like(DRAWN, 70), text, WHITE)
+    matte = text.copy()
+    matte[20:84, 20:84] = shape
+    images = [captioned] * 2 + [paste(captioned, (inset, shape), 20, 20)[0]] * 3
+    detector = Detector([None] * FRAMES, 64)
+    frames = render_shot(images, [np.float32(text)] * 2 + [np.float32(matte)] * 3, detector)
+    assert detector.searched == [2]
+    assert np.abs(np.int16(frames[-1].result.array[0, :, 52, 52]) - inset[32, 32]).max() < 3
 
 
 def test_the_measure_of_likeness_finds_a_face_behind_a_nearly_opaque_banner():

@@ -86,7 +86,7 @@ class Shot:
         mixer = PaintMixer(self.estimate, automatic)
         self.stage = FollowPersons(backend, self, mixer, **options)
 
-    def track(self, before, canvas, time_s, motion, matte, handover, overlays):
+    def track(self, before, canvas, time_s, motion, matte, handover, overlays, *_):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
         found = {one.x: place_face(one.x) for one in self.found}
         places = {number: HeadPlace.of(face, SIZE) for number, face in found.items()}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 import cv2
@@ -72,10 +72,17 @@ def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Face
 
 def search_nearby(models: PeopleModels, source: Canvas, expected: FaceDetection) -> list[FaceDetection]:
     """The faces around the place where one is expected; best first."""
-    units, pixels = (_NEARBY_UNITS, _NEARBY_PX) if models.has_yunet else (_PORTRAIT_UNITS, FACE_SIDE)
-    view = View.square(expected.centre, units * expected.unit, pixels, expected.roll)
-    run = _run_yunet if models.has_yunet else _run_blazeface
-    return _suppress_duplicates(run(models, source, view))
+    side = (_NEARBY_UNITS if models.has_yunet else _PORTRAIT_UNITS) * expected.unit
+    return search_squares(models, source, [(expected.centre, side)], expected.roll)
+
+
+def search_squares(
+    models: PeopleModels, source: Canvas, squares: Iterable[tuple[Array, float]], roll: float = 0.0
+) -> list[FaceDetection]:
+    """The faces in squares with these centres and sides, in pixels; best first."""
+    run, pixels = (_run_yunet, _NEARBY_PX) if models.has_yunet else (_run_blazeface, FACE_SIDE)
+    views = (View.square(centre, side, pixels, roll) for centre, side in squares)
+    return _suppress_duplicates([one for view in views for one in run(models, source, view)])
 
 
 def detect_eyes(models: PeopleModels, source: Canvas, face: Face) -> Iterator[tuple[Array, float]]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 
@@ -12,7 +12,9 @@ from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.reduced_rgb import read_luma, read_rgb
 from scenivid.perception.overlays import network_size
+from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.copy_guard import OverlaySearch, Tile, search_overlays
 
 
 @dataclass(frozen=True, eq=False)
@@ -21,6 +23,8 @@ class ContentReader:
 
     size: tuple[int, int]
     overlay_network: Callable[[Plane], Plane]
+    face_finder: Callable[[Clip | StoredClip, Sequence[Tile]], list[HeadPlace]] | None = None
+    """Searches tiles of a frame, if the run draws faces."""
 
     def read(self, source: Clip | StoredClip) -> Content:
         return Content(source, self)
@@ -42,6 +46,12 @@ class Content:
     def overlays(self) -> Plane:
         """The probability of a caption or a logo, [h, w]."""
         return self.reader.overlay_network(read_rgb(self.source, self._size))
+
+    def search_faces(self, opacity: Grey, before: OverlaySearch | None = None) -> OverlaySearch | None:
+        """Search overlays with this matte, as in `search_overlays`; None if the run draws no faces."""
+        if (find := self.reader.face_finder) is None:
+            return None
+        return search_overlays(before, opacity, self.luma, partial(find, self.source))
 
     def read_rgb(self) -> Grey:
         """The colours at that size, [3, h, w]."""

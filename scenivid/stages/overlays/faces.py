@@ -8,13 +8,18 @@ from typing import TYPE_CHECKING
 import cv2
 import numpy as np
 
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import fill_outlines
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.windows import find_window
+from scenivid.perception.faces.detection import search_squares
 from scenivid.perception.matte import Matte
+from scenivid.perception.people import PeopleModels
 from scenivid.perception.person import HeadPlace
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.copy_guard import Tile
 from scenivid.stages.overlays.tracking import Overlays
 
 if TYPE_CHECKING:
@@ -39,15 +44,33 @@ _FACE_UNITS = 2.2
 """The longer side of those pixels."""
 
 
-def find_faces(cast: Cast | None, matte: Matte | None) -> tuple[HeadPlace, ...]:
-    """The faces of a frame, except for those that the user keeps.
+def find_faces(
+    cast: Cast | None, matte: Matte | None, searched: Sequence[HeadPlace] = ()
+) -> tuple[HeadPlace, ...]:
+    """The faces of a frame, except for those that the user keeps. `searched` are those in its overlays.
 
     A person counts while their face isn't seen, because an overlay that fades out may be what hides it.
     """
     persons = cast.people.persons if cast else ()
     tracked = [one.place for one in persons if cast and cast.choices.get(one.number) is not None]
     parsed = [] if matte is None or matte.faces is None else _find_parsed(matte.faces)
-    return (*tracked, *(one for one in parsed if not any(_contains(own.place, one) for own in persons)))
+    return (*tracked, *exclude_persons([*parsed, *searched], cast))
+
+
+def exclude_persons(faces: Sequence[HeadPlace], cast: Cast | None) -> tuple[HeadPlace, ...]:
+    """Those of the faces that belong to nobody in the cast."""
+    persons = cast.people.persons if cast else ()
+    return tuple(one for one in faces if not any(_contains(own.place, one) for own in persons))
+
+
+def search_tiles(
+    models: PeopleModels, pixel_aspect: float, source: Clip | StoredClip, tiles: Sequence[Tile]
+) -> list[HeadPlace]:
+    """The faces that the detector finds in tiles of a frame, however small they are."""
+    canvas = Canvas.of(source).with_square_pixels(pixel_aspect)
+    size = np.array(canvas.size[::-1])
+    found = search_squares(models, canvas, ((tile.centre * size, tile.side * size[1]) for tile in tiles))
+    return [HeadPlace(one.centre / size, one.unit / size) for one in found]
 
 
 def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | None:

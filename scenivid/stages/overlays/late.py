@@ -8,8 +8,9 @@ from typing import Any, cast
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.frame import Frame
 from scenivid.stages.gaps import GapStage
+from scenivid.stages.overlays.faces import exclude_persons
 from scenivid.stages.overlays.stage import KeepCaptions, find_own_faces
-from scenivid.stages.overlays.tracking import anticipate_overlays, lacks_strokes
+from scenivid.stages.overlays.tracking import Overlays, anticipate_overlays, lacks_strokes
 
 
 class KeepLateCaptions(GapStage):
@@ -44,12 +45,28 @@ class KeepLateCaptions(GapStage):
         for index, frame in reversed(list(enumerate(frames))):
             overlays = frame.own_overlays
             if later is not None and lacks_strokes(overlays, later):
-                overlays = anticipate_overlays(overlays, later, self._reader.read(frame.source).overlays)
+                overlays = self._anticipate(frame, later)
             later = overlays
             if overlays is not None and not frame.casts:
                 before = next((one for one in reversed(frames[:index]) if one.casts), previous)
                 after = next((one for one in frames[index:] if one.casts), following)
-                faces = (face for one in (before, after) if one for face in find_own_faces(one))
-                overlays = replace(overlays, faces=tuple(faces))
+                overlays = _adopt_faces(overlays, [one for one in (before, after) if one])
             finished.append(self._keep(replace(frame, overlays=(overlays,))))
         return finished[::-1]
+
+    def _anticipate(self, frame: Frame, later: Overlays) -> Overlays | None:
+        """Add what a frame already shows of later overlays, and search that for faces."""
+        content = self._reader.read(frame.source)
+        overlays = anticipate_overlays(frame.own_overlays, later, content.overlays)
+        if overlays is None or (search := content.search_faces(overlays.opacity)) is None:
+            return overlays
+        return replace(overlays, searched_faces=overlays.searched_faces + search.faces)
+
+
+def _adopt_faces(overlays: Overlays, drawings: list[Frame]) -> Overlays:
+    """Add the faces of these drawings. They also know which of the faces in the overlays the user keeps."""
+    searched = overlays.searched_faces
+    for cast_of_drawing in (one for drawing in drawings for one in drawing.casts):
+        searched = exclude_persons(searched, cast_of_drawing)
+    faces = tuple(face for drawing in drawings for face in find_own_faces(drawing))
+    return replace(overlays, faces=faces, searched_faces=searched)

@@ -14,6 +14,7 @@ from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
+from scenivid.stages.copy_guard import OverlaySearch
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.overlays.cards import add_card, is_plain
@@ -67,7 +68,8 @@ class FindOverlays(Stage):
             return None, None
         track = carry_overlays(before, content.luma, frame.choice.match.flow)
         if frame.skipped:  # the next frame's flow leads to the last drawing
-            overlays, card = _add_card(track.overlays, before.card, content, *frame.mattes)
+            searched, _ = _search(track.overlays, before, content)
+            overlays, card = _add_card(searched, before.card, content, *frame.mattes)
             self._state = replace(before, card=card)
             return overlays, None
         return self._finish(frame, 0, track, before, content)
@@ -81,10 +83,11 @@ class FindOverlays(Stage):
     def _finish(
         self, part: Part, index: int, track: OverlayTrack, before: OverlayTrack | None, content: Content
     ) -> _Found:
-        """Add a card to a frame's overlays, and keep `track` as the state."""
+        """Search a frame's overlays for faces, add a card to them, and keep `track` as the state."""
         matte = part.mattes[index] if part.mattes else None
-        overlays, card = _add_card(track.overlays, None if before is None else before.card, content, matte)
-        self._state = replace(track, card=card)
+        searched, search = _search(track.overlays, before, content)
+        overlays, card = _add_card(searched, None if before is None else before.card, content, matte)
+        self._state = replace(track, card=card, search=search)
         return overlays, track.mark(matte.size) if matte else None
 
 
@@ -119,7 +122,21 @@ class KeepCaptions(Stage):
 
 def find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:
     """The faces that are drawn in a frame of a part."""
-    return find_faces(part.casts[index] if part.casts else None, part.mattes[index] if part.mattes else None)
+    cast = part.casts[index] if part.casts else None
+    matte = part.mattes[index] if part.mattes else None
+    overlays = part.overlays[index] if part.overlays else None
+    return find_faces(cast, matte, overlays.searched_faces if overlays else ())
+
+
+def _search(
+    overlays: Overlays | None, before: OverlayTrack | None, content: Content
+) -> tuple[Overlays | None, OverlaySearch | None]:
+    """The overlays with the faces in them, and the state of that search."""
+    if overlays is None:
+        return None, None
+    if (search := content.search_faces(overlays.opacity, before.search if before else None)) is None:
+        return overlays, None
+    return replace(overlays, searched_faces=search.faces, has_new_face=search.has_new_face), search
 
 
 def _add_card(

@@ -22,6 +22,7 @@ from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.person import HeadPlace
+from scenivid.stages.copy_guard import OverlaySearch
 from scenivid.stages.overlays.origins import Origin, Window, average, find_groups, follow_groups
 
 _FULL = 255
@@ -79,6 +80,10 @@ class Overlays:
     """If `opacity` includes the background of a card, what it is without that; see `cards`."""
     faces: tuple[HeadPlace, ...] = ()
     """In an inbetween, the faces of the drawings from which it is made."""
+    searched_faces: tuple[HeadPlace, ...] = ()
+    """The faces that `copy_guard` has found in the overlays."""
+    has_new_face: bool = False
+    """Whether one of those is new since the last drawing."""
 
     def surround_fixed(self) -> Grey | None:
         """`fixed` with the lines that a style draws around it; None if it is empty."""
@@ -99,6 +104,8 @@ class OverlayTrack:
     overlays: Overlays | None
     card: float = 0.0
     """How far the frame counts as a plain card; see `cards`."""
+    search: OverlaySearch | None = None
+    """None without overlays, or if the run draws no faces."""
 
     def mark(self, size: tuple[int, int]) -> Plane | None:
         """`Matte.overlays`, at a height and width."""

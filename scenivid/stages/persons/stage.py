@@ -113,12 +113,16 @@ class FollowPersons(Stage):
             motion = None
         pts = part.source.pts[index]
         matte = part.mattes[index] if part.mattes else None
-        if before.people.is_idle(matte):
+        handover, own_overlays = part.handovers[index], part.overlays[index] if part.overlays else None
+        has_inset = handover.opens_bar or bool(own_overlays and own_overlays.has_new_face)
+        if before.people.is_idle(matte) and not has_inset:
             self._cast = Cast(before.people.advance_clock(float(pts)))
             return self._cast, None, None
         canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
-        handover, overlays = part.handovers[index], matte.overlays if matte else None
-        people = self.tracker.track(before.people, canvas, float(pts), motion, matte, handover, overlays)
+        overlays = matte.overlays if matte else None
+        people = self.tracker.track(
+            before.people, canvas, float(pts), motion, matte, handover, overlays, None, has_inset
+        )
         choices = {one.number: self._ask(pts, one, people.persons, before) for one in people.persons}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
         cast = follow_looks(before, Cast(people, choices, self.mixer is not None, roles), self.looks, canvas)
