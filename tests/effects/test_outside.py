@@ -104,6 +104,31 @@ def test_the_edge_of_a_person_has_no_fringe_of_the_background():
     assert cut_green < filmed_green / 2
 
 
+@pytest.mark.parametrize("backdrop", [(0, 190, 60), (20, 40, 230), (255, 255, 255)])
+@pytest.mark.parametrize("skin", [(70, 45, 35), (235, 190, 165)])
+def test_a_mask_leaves_no_fringe_even_if_it_includes_some_backdrop(tmp_path, backdrop, skin):
+    distance = np.hypot(*np.mgrid[-48:48, -48:48])
+    cover, matte = (np.clip((radius - distance) / 3, 0, 1) for radius in (31, 32))
+    for plane in cover, matte:
+        plane[48, 76:90] = np.maximum(plane[48, 76:90], 0.4)  # a strand of hair
+    frame = np.rint(cover[..., None] * skin + (1 - cover[..., None]) * backdrop).astype(np.uint8)
+    cv2.imwrite(str(tmp_path / "matte.png"), np.uint8(255 * matte))
+    (cut,) = render([frame], style="none", mask=tmp_path / "matte.png", outside="transparent")
+    visible = cut[cut[..., 3] > 20, :3].astype(int)
+    shade = np.minimum(visible.sum(axis=1, keepdims=True) / sum(skin), 1)  # a darker edge passes for ink
+    assert np.abs(visible - shade * skin).max() <= 20 and shade.min() > 0.7
+
+
+def test_a_cut_out_has_no_note_about_the_key_colour(tmp_path):
+    frame = np.full((48, 64, 3), (60, 190, 0), np.uint8)
+    frame[16:32, 24:40] = 255
+    cv2.imwrite(str(image := tmp_path / "in.png"), frame)
+    cv2.imwrite(str(mask := tmp_path / "matte.png"), frame[..., 2])
+    for outside in "keep", "transparent":
+        report = scenivid.stylize(image, tmp_path / f"{outside}.png", style="cel", mask=mask, outside=outside)
+        assert any("key colour" in note for note in report.notes) == (outside == "keep")
+
+
 @pytest.mark.torch
 def test_cuda_gives_the_same_alpha(source, mask, tmp_path, monkeypatch):
     from simulated_cuda.device import SimulatedCuda

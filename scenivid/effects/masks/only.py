@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from scenivid.effects.masks.spill import remove_spill
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import masked_means
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.ramps import ramp, smoothstep
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 
@@ -19,10 +19,6 @@ _MASK_SIDE = 960
 """Long side in pixels up to which the matte's border is refined."""
 _EDGE = (0.2, 0.8)
 """The values of the matte between which the mask fades."""
-_SPILL = (0.9, 0.4)
-"""The values of the mask over which a pixel comes to have the colour of what is cut away."""
-_SPILL_SIGMA = 1 / 320
-"""The reach of the colours that replace it, relative to the frame's shorter side."""
 _NOTHING_FOUND = {
     "people": "No person was found for --only people, so nothing was stylized.",
     "subjects": "No person was found for --only subjects, nor an animal or object, so nothing was stylized.",
@@ -47,7 +43,7 @@ class Only:
             scene.skipped("only", _NOTHING_FOUND[self.stylized])
         outside = mask if self.stylized == "background" else np.subtract(1, mask)
         if scene.result.alpha is not None:
-            _remove_spill(scene.result, resize(1 - outside, scene.result.size))
+            remove_spill(scene.result, outside)
         scene.result.mix(scene.source, outside)
 
 
@@ -57,14 +53,3 @@ def refine_mask(coarse: Plane, source: Canvas) -> Plane:
     image = np.ascontiguousarray(np.moveaxis(source.read(size=size), 2, 0))
     step = max(size[0] // len(coarse), 1)
     return np.asarray(smoothstep(joint_bilateral(resize(coarse, size)[None], image, image, step)[0], *_EDGE))
-
-
-def _remove_spill(result: Canvas, inside: Plane) -> None:
-    """Give the soft edge of a cut-out the colours next to it on the inside, so that it has no fringe."""
-    planes = result.luma, *result.chroma
-    weight = np.square(np.square(inside))  # the most opaque pixels nearby dominate
-    spill = ramp(inside, *_SPILL)
-    for plane, inner in zip(
-        planes, masked_means(planes, weight, _SPILL_SIGMA * min(result.size)), strict=True
-    ):
-        plane += spill * (inner - plane)
