@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from pathlib import Path
 
 import av
@@ -22,3 +24,15 @@ def test_rare_sampling_is_named_and_kept_by_the_next_finer(tmp_path: Path, chrom
     (note,) = choose_encoding("h264", probe(clip), None, "cpu").notes
     assert f"(source: {chroma[0]}:{chroma[1]}:{chroma[2]})" in note and f"--pixel-format yuv{kept}p" in note
     assert choose_encoding("prores", probe(clip), None, "cpu").pix_fmt == f"yuv{kept}p10le"
+
+
+@pytest.mark.parametrize("codec", ["prores", "vp9", "hevc"])
+@pytest.mark.parametrize(("source", "bits"), [("prores", 12), ("png", 16), ("ffv1", 8)])
+def test_advice_keeps_the_alpha_and_more_than_the_format_in_use(codec: str, source: str, bits: int) -> None:
+    clip = probe(Path(__file__).parents[3] / "examples/clip.mp4")
+    info = replace(clip, codec=source, chroma="444", bit_depth=bits, alpha=True)
+    chosen = choose_encoding(codec, info, None, "cpu")
+    assert not (chosen.notes and codec == source)
+    for advised in re.findall(r"--pixel-format (\w+) keeps more", " ".join(chosen.notes)):
+        better = choose_encoding(codec, info, None, "cpu", pixel_format=advised)
+        assert better.pix_fmt != chosen.pix_fmt and ("yuva" in better.pix_fmt) == ("yuva" in chosen.pix_fmt)

@@ -98,7 +98,7 @@ def choose_encoding(
     chroma = _default_chroma(entry, info)
     if pixel_format is None:
         pix_fmt = _default_pixel_format(entry, info, chroma, depth)
-        notes += _loss_notes(entry, info, chroma, depth, source_depth)
+        notes += _loss_notes(entry, info, pix_fmt, source_depth)
     else:
         pix_fmt = _check_pixel_format(pixel_format, entry, info)
         depth = component_bits(VideoFormat(pix_fmt))
@@ -201,18 +201,23 @@ def _default_pixel_format(codec: Codec, info: VideoInfo, chroma: str, depth: int
     return f"yuv{chroma}p" if depth == 8 else f"yuv{chroma}p{depth}le"
 
 
-def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, source_depth: int) -> list[str]:
+def _loss_notes(codec: Codec, info: VideoInfo, pix_fmt: str, source_depth: int) -> list[str]:
     """Notes on the chroma resolution and bit depth given up for compatibility, and how to keep them."""
+    stored = VideoFormat(pix_fmt)
+    chroma = next((name for name in ("420", "422", "444") if name in pix_fmt), codec.chromas[0])
+    depth = component_bits(stored)
     source_chroma = _CHROMA_SUBSTITUTES.get(info.chroma, info.chroma)
     loses_chroma = source_chroma in {"422", "444"} and chroma == "420"
-    loses_depth = depth < source_depth
+    # FFmpeg decodes ProRes 4444 as 12 bits, even what it has encoded from 10.
+    loses_depth = depth < source_depth and not info.codec == codec.name == "prores"
     notes = []
     if loses_chroma or loses_depth:
-        better = f"yuv{source_chroma if source_chroma in {'422', '444'} else '420'}p"
-        better += "10" if source_depth > 8 else ""
+        better = f"yuv{'a' * has_alpha(stored)}{source_chroma if loses_chroma else chroma}p"
+        better += "10le" if source_depth > 8 else ""
         source = " ".join([_colons(info.chroma)] * loses_chroma + [f"{source_depth} bits"] * loses_depth)
-        supported = {better, f"{better}le"} & set(_encoder_formats(codec))
-        advice = f"--pixel-format {better} keeps more" if supported else "ffv1 in .mkv keeps all"
+        advice = "ffv1 in .mkv keeps all"
+        if better != pix_fmt and better in _encoder_formats(codec):
+            advice = f"--pixel-format {better.removesuffix('le')} keeps more"
         notes.append(
             f"stored as {_colons(chroma)}, {depth} bits, {Note.PIXEL_FORMAT} (source: {source}); {advice}"
         )
@@ -259,4 +264,4 @@ def _has_odd_size(info: VideoInfo) -> bool:
 
 
 def _colons(chroma: str) -> str:
-    return ":".join(chroma)
+    return "a palette" if chroma == "pal" else ":".join(chroma)
