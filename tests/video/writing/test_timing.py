@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
+import av
 import numpy as np
 import pytest
+from PIL import Image
 
+import scenivid
 from scenivid.video.writing.video_track.track import PacketTiming, packet_timing
 
 
@@ -39,8 +44,28 @@ def test_variable_rates_keep_decoding_times_growing_and_never_late() -> None:
 
 
 def test_where_lengths_add_up_in_the_order_of_decoding_the_sum_is_right() -> None:
-    actual = create_timing([0, 40, 20, 10, 30], last=10, exact_end=True)
-    assert actual.durations[-1] == 50 + actual.dts[0] - actual.dts[-1]
+    order = [0, 40, 20, 10, 30]
+    assert create_timing(order, last=10, exact_end=True).dts.tolist() == [-20, -10, 0, 10, 20]
+    held = create_timing(order, last=300, exact_end=True)
+    assert held.durations.tolist() == [10, 300, 10, 10, 10]
+    assert (np.diff(held.dts) == held.durations[:-1]).all() and (held.dts <= order).all()
+
+
+@pytest.mark.parametrize("codec", ["h264", "hevc"])
+@pytest.mark.parametrize(
+    "lengths_ms", [[40] * 17 + [3000], [40] * 17 + [700], [40] * 14 + [2000] + [40] * 3, [5000] + [40] * 9]
+)
+def test_held_frames_keep_their_lengths_in_an_mp4(tmp_path: Path, codec: str, lengths_ms: list[int]) -> None:
+    source, output = tmp_path / "in.webp", tmp_path / "out.mp4"
+    first, *others = (Image.new("L", (64, 48), 100 + number) for number in range(len(lengths_ms)))
+    first.save(source, save_all=True, append_images=others, duration=lengths_ms, lossless=True)
+    scenivid.stylize(source, output, style="none", codec=codec)
+    with av.open(output) as container:
+        assert container.duration == 1000 * sum(lengths_ms)
+        packets = [packet for packet in container.demux(video=0) if packet.size]
+    shown = sorted(packets, key=lambda packet: packet.pts)
+    assert [1000 * packet.duration * packet.time_base for packet in shown] == lengths_ms
+    assert packets[0].dts * packets[0].time_base > -1  # the track stays interleaved with the audio
 
 
 @pytest.mark.parametrize("count", [1, 2, 3])

@@ -147,7 +147,8 @@ _X264 = SoftwareEncoder(
 _X265 = SoftwareEncoder(
     "libx265",
     {"preset": PRESETS},
-    {"x265-params": "log-level=none"},  # it writes to stderr itself, past FFmpeg's log
+    # It writes to stderr itself, past FFmpeg's log. A keyframe that we ask for must close its GOP.
+    {"x265-params": "log-level=none", "forced-idr": "1"},
     source_options=_x265_options,
     threads=(3, 3),
 )

@@ -12,7 +12,7 @@ from typing import Any
 import av
 import numpy as np
 from av.packet import Packet
-from av.video.frame import VideoFrame
+from av.video.frame import PictureType, VideoFrame
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
@@ -30,6 +30,9 @@ from scenivid.video.writing.video_track.segments import (
 )
 
 Times = NDArray[np.int64]
+_LONG_HOLD_S = 1
+"""A frame that lasts this much longer than the one before it is a keyframe. If B-frames were decoded after
+it, `packet_timing` would have to move the whole track ahead of the audio by its length."""
 
 
 class TickCounter:
@@ -124,20 +127,20 @@ def packet_timing(groups: Sequence[Times], last_length: int, exact_end: bool) ->
         groups: the pts of each closed group of pictures, in the order of decoding. The frames of a group are
             shown after those of the one before.
         last_length: the duration of the last frame.
-        exact_end: adjust the last packet's duration so that the total is exact, because the mov family adds
-            up durations in decoding order.
+        exact_end: decode each packet when the one before it has lasted for its duration. The mov family
+            stores no durations but these distances, so a held frame would otherwise lose its length.
     """
     decode_order = np.concatenate(groups)
     display_order = np.concatenate([np.sort(group) for group in groups])
+    lengths = np.append(np.diff(display_order), last_length)
+    durations = lengths[np.searchsorted(display_order, decode_order)]
+    if exact_end:
+        elapsed = np.cumsum(durations) - durations
+        return PacketTiming(elapsed - np.max(elapsed - decode_order), durations)
     depth = min(max(_reorder_depth(group) for group in groups), len(decode_order) - 1)
     dts = np.empty_like(decode_order)
     dts[depth:] = display_order[: len(decode_order) - depth]
     dts[:depth] = display_order[:depth] - (display_order[depth] - display_order[0])
-    lengths = np.append(np.diff(display_order), last_length)
-    durations = lengths[np.searchsorted(display_order, decode_order)]
-    if exact_end:
-        total = display_order[-1] + last_length - display_order[0]
-        durations[-1] = max(1, total + dts[0] - dts[-1])
     return PacketTiming(dts, durations)
 
 
@@ -214,8 +217,10 @@ class SegmentedTrack:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
         if self._encoder is None:
             self._encoder = SegmentEncoder(self._folder, len(self.segments), self._add_video, self._muxer)
+        previous_length = self.ticks.last_length
         frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
-        self.ticks.take_length(frame.pts)
+        if (self.ticks.take_length(frame.pts) - previous_length) * self.ticks.unit >= _LONG_HOLD_S:
+            frame.pict_type = PictureType.I
         self._encoder.encode(frame)
 
     def copy(self, earlier: Path, times: Sequence[Fraction]) -> Segment:
