@@ -1,10 +1,14 @@
 """Frame numbers and timecodes select exactly their frame, wherever a time is given."""
 
 import json
+import math
+import os
 import re
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
+from itertools import product
 from pathlib import Path
 
 import av
@@ -15,11 +19,13 @@ from PIL import Image
 import scenivid
 from scenivid.cli import main
 from scenivid.engine.settings import resolve_times
+from scenivid.engine.shots.entries import read_entries
 from scenivid.keyframes.files import list_painted
 from scenivid.machine.paths import config_file
-from scenivid.machine.times import parse_time
+from scenivid.machine.times import FrameCount, FrameStarts, parse_time
 from scenivid.progress import Meter, ParallelMeter
 from scenivid.video.frame_clock import FrameClock
+from scenivid.video.seek import seek_frame
 
 CASES = json.loads((Path(__file__).parent / "times.json").read_text())
 COUNT = 40
@@ -36,6 +42,10 @@ _TIMINGS = {
     ),
 }
 """The time base, the timestamps and the nominal rate of each source."""
+_VARIABLE = {
+    "paused.mp4": (Fraction(1, 30), [n + 90 * (n >= 20) for n in range(COUNT)], 30),
+    "jittery.mp4": (Fraction(1, 600), [20 * (n + (n >= 10)) - n % 3 for n in range(COUNT)], 30),
+}
 
 
 def write_numbered(path):
@@ -48,7 +58,7 @@ def write_numbered(path):
         for number, image in enumerate(images):
             image.save(path / f"{1001 + number}.png")
     else:
-        unit, stamps, rate = _TIMINGS[path.name]
+        unit, stamps, rate = (_TIMINGS | _VARIABLE)[path.name]
         with av.open(path, "w") as container:
             stream = container.add_stream("libx264", rate, {"qp": "0"}, width=64, height=48, time_base=unit)
             for image, pts in zip(images, stamps, strict=True):
@@ -80,6 +90,11 @@ def test_a_frame_number_or_a_timecode_names_its_frame(text, rate, frame):
     assert time.total(rate) == frame and parse_time(str(time)) == time
 
 
+@pytest.mark.parametrize(("text", "rate", "frame"), CASES["seconds"])
+def test_seconds_name_the_first_frame_from_their_time_on(text, rate, frame):
+    assert FrameStarts.at_rate(10**4, Fraction(rate)).frame_at(parse_time(text)) == frame
+
+
 @pytest.mark.parametrize(("text", "rate"), CASES["refused"])
 def test_other_text_is_refused(text, rate):
     with pytest.raises(scenivid.ConfigError, match="timecode"):
@@ -90,11 +105,14 @@ def test_other_text_is_refused(text, rate):
 @pytest.mark.skipif(not shutil.which("node"), reason="needs node")
 def test_the_web_ui_reads_the_same_cases():
     module = (Path(__file__).parents[1] / "web/src/ui/i18n.ts").read_text()
-    body = re.search(r"function parseTimecode\(.*?\{(\n.*?\n)\}", module, re.DOTALL)[1].replace(")!", ")")
-    cases = json.dumps(CASES["frames"] + CASES["refused"])
-    script = f"console.log(JSON.stringify({cases}.map(([text, rate]) => {{{body}}})))"
+    functions = re.findall(r"function (?:positionOf|frameFrom|parseTime)\(.*?\n\}", module, re.DOTALL)
+    code = re.sub(r": (number|string)|(?<=\))!", "", "\n".join(functions))
+    valid = CASES["frames"] + CASES["seconds"]
+    cases = json.dumps(valid + CASES["refused"])
+    frames = f"{cases}.map(([text, rate]) => frameFrom(parseTime(text, rate), rate))"
+    script = f"{code}\nconsole.log(JSON.stringify({frames}))"
     found = json.loads(subprocess.run(["node", "-e", script], capture_output=True, check=True).stdout)
-    assert found == [frame for *_, frame in CASES["frames"]] + [None] * len(CASES["refused"])
+    assert found == [frame for *_, frame in valid] + [None] * len(CASES["refused"])
 
 
 @pytest.mark.parametrize("name", [*_TIMINGS, "sequence", "animation.webp"])
@@ -105,8 +123,83 @@ def test_every_range_has_exactly_its_frames(tmp_path, name):
         assert numbers(source, start=f"{first}f", end=f"{first + 2}f") == expected
         assert numbers(source, start=f"{first}f", duration="2f") == expected
     rate = round(scenivid.probe(source).rate_hz)
-    assert numbers(source, start="0:00:01:02", duration="0:00:00:03") == [rate + 2, rate + 3, rate + 4]
+    if name != "variable.mkv":
+        assert numbers(source, start="0:00:01:02", duration="0:00:00:03") == [rate + 2, rate + 3, rate + 4]
     assert len(numbers(source, start=0.51, duration="5f")) == 5
+
+
+def roundings(seconds):
+    return [Fraction(rounded(1000 * seconds), 1000) for rounded in (math.floor, math.ceil)]
+
+
+@pytest.mark.parametrize("name", [*_TIMINGS, "sequence", "animation.webp"])
+def test_a_time_that_is_rounded_either_way_names_its_frame(tmp_path, name):
+    source = write_numbered(tmp_path / name)
+    times = [FrameClock(source).seconds(FrameCount(number)) for number in (7, 14)]
+    for start, end, duration in product(*map(roundings, (*times, times[1] - times[0]))):
+        assert numbers(source, start=start, end=end) == list(range(7, 14))
+        assert numbers(source, start=start, duration=duration) == list(range(7, 14))
+
+
+@pytest.mark.parametrize("rate", [Fraction(24000, 1001), 30, Fraction(60000, 1001), 240, 960, 4000])
+def test_the_rule_holds_at_any_rate(rate):
+    starts = FrameStarts.at_rate(500, Fraction(rate))
+    for number in range(500):
+        exact = starts.seconds(number)
+        times = [exact, float(exact), *(roundings(exact) if rate < 500 else ())]
+        assert {starts.frame_at(time) for time in times} == {number}
+        assert starts.window(exact, Fraction(1, 10**6)) == range(number, number + 1)
+
+
+def test_excerpts_that_meet_at_any_time_have_each_frame_once(clip):
+    clock = FrameClock(clip)
+    for start, end in product(range(290, 296), range(580, 590)):
+        times = Fraction(start, 1000), Fraction(end, 1000)
+        assert clock.starts.window(*clock.span(times[0], None, times[1])).stop == clock.starts.frame_at(
+            times[1]
+        )
+
+
+@pytest.mark.parametrize("time", ["0.291", "0.292", "0.27"])
+def test_all_readers_and_commands_find_the_same_frame(clip, tmp_path, time):
+    def shown(path):
+        return round(np.asarray(Image.open(path)).mean() / _STEP)
+
+    assert run("frame", clip, "--at", time, tmp_path / "frame.png") == 0
+    assert shown(tmp_path / "frame.png") == 7
+    assert run("compare", clip, clip, tmp_path / "both.mkv", "--start", time, "--end", "0.418") == 0
+    assert numbers(tmp_path / "both.mkv") == [7, 8, 9]
+    assert round(seek_frame(scenivid.probe(clip), Fraction(time)).array.mean() / _STEP) == 7
+    (entry,) = read_entries([{"at": time, "cut": True}])
+    assert entry.find_frame(FrameClock(clip)) == 7
+
+
+@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
+def test_a_pipe_takes_rounded_times(tmp_path):
+    content = write_numbered(tmp_path / "29.97.mkv").read_bytes()
+    os.mkfifo(pipe := tmp_path / "pipe.mkv")
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(pipe.write_bytes, content)
+        assert numbers(pipe, start=0.235, duration=0.234) == list(range(7, 14))
+
+
+def test_an_entry_within_a_held_frame_belongs_to_the_shot_of_that_frame(tmp_path):
+    (entry,) = read_entries([{"at": 0.6}])
+    assert entry.find_frame(FrameClock(write_numbered(tmp_path / "variable.mkv"))) == 9
+
+
+@pytest.mark.parametrize(
+    ("name", "timecodes"),
+    [
+        ("paused.mp4", {"0:00:00:19": 19, "0:00:02:00": 20, "0:00:03:20": 20, "0:00:03:29": 29}),
+        ("jittery.mp4", {"0:00:00:09": 9, "0:00:00:11": 10, "0:00:01:00": 29, "0:00:01:01": 30}),
+    ],
+)
+def test_a_timecode_counts_time_in_a_video_with_a_variable_rate(tmp_path, name, timecodes):
+    source = write_numbered(tmp_path / name)
+    assert {text: numbers(source, start=text)[0] for text in timecodes} == timecodes
+    first, *_, last = timecodes
+    assert numbers(source, start=first, end=last) == list(range(timecodes[first], timecodes[last]))
 
 
 @pytest.mark.parametrize("workers", [1, 2])

@@ -7,13 +7,13 @@ from collections.abc import Callable, Generator
 from contextlib import closing
 from fractions import Fraction
 from functools import partial
-from math import ceil
 
 from scenivid.engine import green_screen
 from scenivid.engine.chain import Chain
 from scenivid.engine.request import Request
 from scenivid.engine.resume.journal import Boundary
 from scenivid.engine.settings import StylizeSettings
+from scenivid.machine.times import FrameStarts
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import frame_checksum
@@ -46,7 +46,10 @@ class ClipSupply:
         assert request.reader is not None
         self.reader = request.reader
         """It is replaced by seeking."""
-        self._notes, self._changes_image = request.notes, request.settings.changes_image
+        self._notes = request.notes
+        self._changes_key_colour = (
+            request.settings.changes_image and request.settings.outside != "transparent"
+        )
         self._batch, self._stored = chain.batch, chain.stored
         self._colour, self._open_reader, self._watch = colour, open_reader, watch
         self._clips = self._read_from(boundary)
@@ -122,7 +125,7 @@ class ClipSupply:
                 clips.close()
 
     def _check_green_screen(self, clip: AnyClip) -> None:
-        is_unknown = self._changes_image and green_screen.NOTE not in self._notes
+        is_unknown = self._changes_key_colour and green_screen.NOTE not in self._notes
         if is_unknown and green_screen.shows_key_colour(clip):
             self._notes.append(green_screen.NOTE)
 
@@ -138,10 +141,7 @@ def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction 
     """Estimate the number of frames that a run will read; None if the container has no frame count."""
     if info.frames is None:
         return None
-    start = start or Fraction(0)
-    first = ceil(start * info.rate_hz)  # as in the reader, a frame counts if it begins within the range
-    stop = info.frames if duration is None else min(info.frames, ceil((start + duration) * info.rate_hz))
-    return max(0, stop - first)
+    return len(FrameStarts.at_rate(info.frames, info.rate_hz).window(start, duration))
 
 
 def _begins_before(clip: AnyClip, boundary: Boundary) -> bool:

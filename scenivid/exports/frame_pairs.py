@@ -126,10 +126,10 @@ def open_pair(
             a.close()
             b.close()
             begin, end = map(_exact, alignment.first[[0, -1]])
-            start, duration = clock.span(_just_before(begin), *span[1:])
+            start, duration = clock.span(begin or None, *span[1:])
             if a.info.duration and end < a.info.duration - _TOLERANCE_S:
                 duration = min(duration or end - begin, end - begin)
-            b = read(1, _just_before(_exact(alignment.second[0])))
+            b = read(1, _exact(alignment.second[0]) or None)
             notes += alignment.notes
         if still_a and not is_pipe(second):
             b = read(1, start, duration)
@@ -210,7 +210,7 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
     timed = has_rate or (source.timed and stylized.timed)
     pairings = list_pairings(source, replace(stylized, timed=timed))[::-1]  # a player goes by time
     pairings = [one for one in pairings if one.by_time or not has_rate]
-    index = min(int(np.searchsorted(a, float(start or 0) - 1e-6)), len(a) - 1)
+    index = min(source.starts.frame_at(start or 0), len(a) - 1)
     notes = []
     placement = _place(first, second, pairings, None if start is None else index, has_rate)
     if placement is None:
@@ -282,8 +282,3 @@ def _repeat(still: Iterator[DisplayFrame], rate_hz: Fraction, count: int) -> Ite
 
 def _exact(seconds: float) -> Fraction:
     return Fraction(seconds).limit_denominator(10**6)
-
-
-def _just_before(time: Fraction) -> Fraction | None:
-    """A start that includes the frame at `time` in spite of rounding; None for the first frame."""
-    return time - Fraction(1, 10**6) if time else None

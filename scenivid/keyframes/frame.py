@@ -48,7 +48,7 @@ class StillFrame:
 def read_frames(
     source: Path, start: Fraction, duration: Fraction | None, settings: StylizeSettings
 ) -> Generator[StillFrame, None, None]:
-    """Yield the frames that begin `start` seconds or more after the first, for `duration` seconds."""
+    """Yield the frames from `start` seconds after the first on, for `duration` seconds."""
     with open_video(source, settings.decoder, start or None, duration, settings.reading) as reader:
         conversion, info = ColourConversion(reader.info, lut=settings.lut), reader.info
         for clip in map(conversion.before, reader.clips(1)):
@@ -62,7 +62,7 @@ def read_frames(
 
 
 def read_frame(source: Path, time: Fraction, settings: StylizeSettings) -> StillFrame:
-    """Read the first frame that begins `time` seconds or more after the video's first frame.
+    """Read the frame at `time` seconds after the video's first frame.
 
     Raises:
         InputError: the source can't be read, or has no such frame.

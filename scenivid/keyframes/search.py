@@ -18,6 +18,7 @@ from scenivid.keyframes import align
 from scenivid.keyframes.frame import StillFrame, display_aspect, read_frame, read_frames, resize_image
 from scenivid.keyframes.outlines import EdgeOrientations, outline_map
 from scenivid.keyframes.scan import VideoOverview
+from scenivid.machine.times import ROUNDING_S
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap
 
@@ -29,8 +30,6 @@ NEAR_BEST = 0.75
 """Fraction of the best correlation from which another match counts as comparable."""
 MIN_LAYER_CORRELATION = 0.35
 """Correlation from which a transparent image shows its frame. Figures reach 0.5 to 0.9, loose strokes 0.2."""
-_ROUNDING_S = Fraction(1, 1000)
-"""A time in a file name is rounded, so it may be this much later than its frame."""
 _MAX_CANDIDATES = 6
 """Thumbnails that are registered to the image after the coarse search."""
 _SCORED_SIDES = 48, 96
@@ -49,16 +48,16 @@ class FrameSearch:
         self._thumbnails = [np.ascontiguousarray(thumbnail.bgr[..., ::-1]) for thumbnail in scan.thumbnails]
 
     def read_at(self, time: Fraction) -> StillFrame | None:
-        """Read the first frame at or after a time, which may be rounded; None if the video is shorter."""
+        """Read the frame at a time; None if the video is shorter."""
         with suppress(InputError):
-            begin = max(Fraction(0), time - _ROUNDING_S)
-            return read_frame(self.source, begin, replace(self.settings, strict=False))
+            return read_frame(self.source, max(time, Fraction(0)), replace(self.settings, strict=False))
         return None
 
     def read_between(self, begin: Fraction, end: Fraction) -> Iterator[StillFrame]:
         """Read the frames that begin from `begin` up to and including `end`."""
-        begin = max(begin - _ROUNDING_S, Fraction(0))
-        return read_frames(self.source, begin, end - begin + _ROUNDING_S, self.settings)
+        begin = max(begin, Fraction(0))
+        after_end = end + 2 * ROUNDING_S  # no longer the time of the frame at `end`
+        return read_frames(self.source, begin, after_end - begin, self.settings)
 
     def score(self, painting: Bitmap) -> Plane:
         """Return how much an RGB painting of a whole frame resembles each thumbnail, up to 1."""

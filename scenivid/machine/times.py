@@ -1,18 +1,22 @@
-"""Times as users write them: seconds, frame numbers and timecodes.
+"""Times as users write them (seconds, frame numbers and timecodes), and the rule from a time to a frame.
 
-The web UI (web/src/ui/i18n.ts) reads the same forms; tests/times.json has the cases on which both must agree.
+The web UI (web/src/ui/i18n.ts) has the same forms and rule; both must agree on the cases of tests/times.json.
 """
 
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
+from collections.abc import Callable
 from dataclasses import dataclass
 from fractions import Fraction
-from math import floor
+from math import ceil, floor, inf
 
 from scenivid.errors import ConfigError
 
 FORMS = "seconds (12.5), minutes:seconds (1:02.5), a frame number (98f) or a timecode (0:00:04:09)"
+ROUNDING_S = Fraction(1, 1000)
+"""A time this close to the start of a frame is that frame's, since cut lists and containers round times."""
 _FRAME_NUMBER = re.compile(r"(\d{1,9})f", re.ASCII)
 _TIMECODE = re.compile(r"(\d{1,4}):(\d{1,4}):(\d{1,4}):(\d{1,4})", re.ASCII)
 
@@ -51,6 +55,46 @@ Time = Fraction | FrameCount
 """A `Fraction` is in seconds. Both are counted from a source's first frame, or are a length."""
 
 
+@dataclass(frozen=True)
+class FrameStarts:
+    """When the frames of a source begin. Every option finds its frame here."""
+
+    count: int
+    seconds: Callable[[int], Fraction | float]
+    """The start of a frame after the first one's, by its index."""
+
+    @classmethod
+    def at_rate(cls, count: int, rate_hz: Fraction) -> FrameStarts:
+        return cls(count, lambda index: index / rate_hz)
+
+    def position(self, time: Fraction | float) -> float:
+        """The index of the frame that begins within `ROUNDING_S` of a time, or else halfway between two."""
+        after = bisect_left(range(self.count), time, key=self.seconds)
+        early = float(self.seconds(after) - time) if after < self.count else inf
+        late = float(time - self.seconds(after - 1)) if after else inf
+        if round(min(early, late), 6) > float(ROUNDING_S):
+            return after - 0.5
+        return after if early <= late else after - 1
+
+    def frame_at(self, time: Fraction | float) -> int:
+        """The first frame that begins at a time or later; `count` if there is none."""
+        return ceil(self.position(time))
+
+    def remove_rounding(self, time: Fraction) -> Fraction:
+        """The exact start of a frame if `time` is rounded up from it, and else `time`."""
+        frame = self.frame_at(time)
+        return min(time, Fraction(self.seconds(frame))) if frame < self.count else time
+
+    def window(self, start: Fraction | None, duration: Fraction | None) -> range:
+        """The frames from `start` on, up to but without the frame at its end."""
+        first = self.frame_at(start or 0)
+        if duration is None:
+            return range(first, self.count)
+        end = self.remove_rounding(start or Fraction(0)) + duration  # both may have been rounded up
+        has_first = first < self.count and self.seconds(first) < end
+        return range(first, max(first + has_first, self.frame_at(end)))
+
+
 def parse_time(text: str) -> Time | None:
     """Parse one of `FORMS`, 12.5s, or hours:minutes:seconds; None for other text."""
     text = text.strip()
@@ -79,5 +123,5 @@ def check_span(duration: Time | None, end: Time | None) -> None:
 
 
 def format_microseconds(seconds: Fraction) -> str:
-    """Format the time of a frame. Rounding it up would select the next one."""
+    """Format the time of a frame. It is rounded down, as in stored jobs and fingerprints."""
     return f"{floor(seconds * 10**6) / 10**6:.6f}"

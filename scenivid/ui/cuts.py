@@ -9,9 +9,10 @@ from itertools import pairwise
 from math import ceil, floor
 from pathlib import Path
 
-from scenivid.engine.shots.entries import ROUNDING_S, ShotEntry, errors_at, read_entries
+from scenivid.engine.shots.entries import ShotEntry, errors_at, read_entries
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
+from scenivid.machine.times import FrameCount
 from scenivid.motion.consistency import working_size
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, CutDetector
 from scenivid.ui.choices import Choices, exact_time
@@ -54,7 +55,7 @@ def find_last_cut(source: SourceFile, start: Fraction, end: Fraction, deadline: 
         if time.monotonic() > deadline:
             return None
         found = cuts_between(source, index * STEP_S, (index + 1) * STEP_S)
-        if cuts := [cut for cut in found if start < cut <= round(float(end), 6)]:
+        if cuts := [cut for cut in found if round(float(start), 6) < cut <= round(float(end), 6)]:
             return Fraction(cuts[-1])
     return start
 
@@ -68,7 +69,7 @@ def check_shot_times(source: SourceFile, choices: Choices) -> None:
             time_s = clock.seconds(entry.at)
             if source.duration is not None and time_s >= source.duration:
                 raise ConfigError(f"the time is beyond the end of {source.title} ({source.duration:.3f} s)")
-        located.append((time_s + ROUNDING_S, entry))
+        located.append((clock.seconds(FrameCount(entry.find_frame(clock))), entry))
     located.sort(key=lambda pair: pair[0])
     deadline = time.monotonic() + _CHECK_WAIT_S
     for (start, earlier), (end, later) in pairwise(located):

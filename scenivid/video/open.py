@@ -6,7 +6,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
-from math import ceil, floor
+from math import floor
 from pathlib import Path
 
 import numpy as np
@@ -14,6 +14,7 @@ from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
+from scenivid.machine.times import FrameStarts
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES
@@ -92,7 +93,7 @@ def open_video(
     Args:
         path: the source.
         decoder: 'auto', 'decord' or 'pyav'.
-        start: skip the frames that begin earlier than this many seconds after the first.
+        start: skip the frames that begin more than a millisecond before this many seconds after the first.
         duration: end this many seconds after `start`.
         how: limits, and what to do about damage and interlacing; None for the defaults.
         at: a frame's presentation time. Earlier frames are skipped if the source supports exact seeking.
@@ -150,7 +151,7 @@ def open_scanned(
     """
     settings = settings or ReadSettings()
     info, timeline, path = scan.info, scan.timeline, scan.info.path
-    window = timeline.window(start, duration)
+    window = timeline.starts.window(start, duration)
     diagnostics = ReadDiagnostics(path, settings.strict)
     frames_read = len(timeline) if window.stop == len(timeline) else None
 
@@ -231,13 +232,9 @@ def _with_timing(info: VideoInfo, timeline: Timeline) -> VideoInfo:
 
 
 def _image_window(info: VideoInfo, start: Fraction | None, duration: Fraction | None) -> range:
-    count = len(info.names)
-    begin = start or Fraction(0)
-    first = min(count, ceil(begin * info.rate_hz))
-    last = count if duration is None else min(count, ceil((begin + duration) * info.rate_hz))
-    if first >= last:
+    if not (frames := FrameStarts.at_rate(len(info.names), info.rate_hz).window(start, duration)):
         raise _empty_range_error(info, start)
-    return range(first, last)
+    return frames
 
 
 def _decord_supports(info: VideoInfo, timeline: Timeline) -> bool:

@@ -14,6 +14,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.machine.times import FrameStarts
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.sequences import sequence_positions
 
@@ -42,16 +43,17 @@ class FrameTimes:
     def position_edges(self) -> Edges:
         return np.append(self.positions, self.positions[-1] + 1.0)
 
+    @property
+    def starts(self) -> FrameStarts:
+        return FrameStarts(len(self.seconds), self.seconds.item)
+
     def frame_range(self, start: Fraction | None, duration: Fraction | None) -> tuple[int, int]:
         """Return the first frame and the end (exclusive) of the range that `--start` and `--duration` select.
 
         The range isn't empty, or the source could not have been opened.
         """
-        start_s = float(start or 0) - 1e-6
-        first, stop = int(np.searchsorted(self.seconds, start_s)), len(self.seconds)
-        if duration is not None:
-            stop = int(np.searchsorted(self.seconds, start_s + float(duration)))
-        return min(first, stop - 1), stop
+        frames = self.starts.window(start, duration)
+        return min(frames.start, frames.stop - 1), frames.stop
 
     def trim(self, first: int, stop: int) -> FrameTimes:
         """Return the frames in `range(first, stop)`, with times and positions that start at 0."""

@@ -11,6 +11,7 @@ from av.container import InputContainer
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
+from scenivid.machine.times import ROUNDING_S, FrameStarts
 from scenivid.pixels import Clip
 from scenivid.video.container import decoder_of, decoder_options, open_container, packets_of
 from scenivid.video.headers.heif import is_grid
@@ -27,14 +28,14 @@ _DISPOSABLE = ("h264", "mpeg2video", "mpeg4")
 
 
 def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
-    """Read the first frame at least `at` seconds into the video, exactly as `open_video` would.
+    """Read the frame at `at` seconds into the video, exactly as `open_video` would.
 
     `info` comes from `probe`. Returns None if seeking is not reliable (other containers, interlaced or
     damaged frames, intra refresh, the end of the video); use `open_video` then.
     """
     if info.names or info.frames == 1 or not info.container.startswith(_INDEXED) or is_grid(info.path):
         return None
-    target_pts = round(info.start / info.time_base) + ceil(at / info.time_base)
+    target_pts = round(info.start / info.time_base) + ceil(max(at - ROUNDING_S, 0) / info.time_base)
     try:
         with open_container(info.path) as container:
             stream = container.streams[info.stream_index]
@@ -43,7 +44,7 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
             stream.codec_context.options = decoder_options(stream, MAX_PIXELS)
             if at > 0:
                 container.seek(target_pts, stream=stream)
-            frame = _first_frame_from(target_pts, _decode_towards(container, stream, target_pts))
+            frame = _find_frame(info, at, target_pts, _decode_towards(container, stream, target_pts))
     except (av.FFmpegError, OSError):
         return None
     if frame is None:
@@ -51,15 +52,23 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
     return next(frames_to_clips(iter((frame,)), info, 1, ReadDiagnostics(info.path)))
 
 
-def _first_frame_from(target_pts: int, frames: Iterator[VideoFrame]) -> VideoFrame | None:
-    """The first frame at or after `target_pts`; None if decoding started after that time."""
-    saw_earlier = False
-    for frame in frames:
+def _find_frame(
+    info: VideoInfo, at: Fraction, target_pts: int, frames: Iterator[VideoFrame]
+) -> VideoFrame | None:
+    """The frame at `at` among those from `target_pts` on; None if decoding started too late."""
+    near: list[VideoFrame] = []
+    times: list[Fraction] = []
+    for index, frame in enumerate(frames):
         if frame.pts is None or frame.is_corrupt or frame.interlaced_frame:
             return None
-        if frame.pts >= target_pts:
-            return frame if saw_earlier or frame.pts == target_pts else None
-        saw_earlier = True
+        if frame.pts < target_pts:
+            continue
+        times.append(frame.pts * info.time_base - info.start)
+        near.append(frame)
+        if index == 0 and times[0] > at + ROUNDING_S:
+            return None
+        if times[-1] >= at:
+            return near[FrameStarts(len(times), times.__getitem__).frame_at(at)]
     return None
 
 

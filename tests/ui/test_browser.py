@@ -77,7 +77,7 @@ def test_a_preview_plays_while_it_is_rendered_and_pauses_at_any_frame(
     page.get_by_role("button", name="Pause").click()
     page.get_by_label("Frame", exact=True).fill("10")
     page.get_by_label("Next frame").click()
-    expect(page.get_by_label("Timecode")).to_have_value("0:00.46")
+    expect(page.get_by_label("Timecode")).to_have_value("0:00.45")
     before = "document.querySelector('canvas.before').toDataURL()"
     source = page.evaluate(before)
     side.click()

@@ -172,7 +172,7 @@ def test_the_filmstrip_spans_the_clip_and_a_running_job_shows_its_frames(page, c
         page.locator("#start").click()
         page.locator(".wipe[data-view=live]").wait_for()
         assert page.evaluate(NUMBERS, "canvas.after") == [3]
-        expect(page.get_by_label("Timecode")).to_have_value("0:00.13")
+        expect(page.get_by_label("Timecode")).to_have_value("0:00.12")
         page.locator(".actions").get_by_role("button", name="Cancel").click()
         expect(page.locator(".actions")).to_have_text("Resume")
     finally:

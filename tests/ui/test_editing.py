@@ -56,7 +56,7 @@ def test_play_stays_between_the_trim_handles_and_counts_only_those_frames(page, 
     bring(page, clip)
     page.get_by_label("Trim start").fill("3")
     page.get_by_label("Trim end").fill("9")
-    expect(page.get_by_text("0:00.13 to 0:00.38").locator("visible=true")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_text("0:00.12 to 0:00.37").locator("visible=true")).to_be_in_viewport(ratio=1)
     page.route("**/api/previews/*", half_done)
     page.get_by_role("button", name="Play").click()
     expect(page.locator(".stage .status")).to_have_text("0:03 left")

@@ -39,7 +39,7 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
-    page.locator(".files").get_by_text("0:00.13 to 0:00.29").wait_for()
+    page.locator(".files").get_by_text("0:00.12 to 0:00.29").wait_for()
     paint(page)
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#start")).to_be_visible()  # which isn't painted yet

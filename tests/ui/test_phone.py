@@ -148,7 +148,7 @@ def test_adding_a_file_unticks_a_clip_only_if_its_result_is_up_to_date(page, cli
 def test_the_time_is_shown_in_minutes_and_seconds_and_accepts_a_timecode(page, clip):
     bring(page, clip)
     field = page.get_by_label("Timecode")
-    for typed, shown in ("0.125", "0:00.13"), ("0:00:00:05", "0:00.21"), ("0:00,04", "0:00.04"):
+    for typed, shown in ("0.125", "0:00.12"), ("0:00:00:05", "0:00.20"), ("0:00,04", "0:00.04"):
         field.fill(typed)
         field.press("Enter")
         expect(field).to_have_value(shown)

@@ -87,8 +87,8 @@ def test_the_suggested_frame_is_copied_with_an_example_and_its_keyframe_can_be_m
 
     track = page.locator(".track")
     width = track.bounding_box()["width"] / 24
-    button(page, "Keyframe at 0:00.38").drag_to(track, target_position={"x": 11.5 * width, "y": 20})
-    button(page, "Keyframe at 0:00.46").press("ArrowRight")  # frame 12 is taken
+    button(page, "Keyframe at 0:00.37").drag_to(track, target_position={"x": 11.5 * width, "y": 20})
+    button(page, "Keyframe at 0:00.45").press("ArrowRight")  # frame 12 is taken
     expect(button(page, "Keyframe at 0:00.54")).to_be_focused()
     page.locator(".paintings [data-problem]").drag_to(track, target_position={"x": 6.5 * width, "y": 20})
     page.get_by_role("button", name="Compare keyframe 1 with its frame").click()
@@ -200,7 +200,7 @@ def test_the_saved_frame_and_the_trim_reach_the_search_and_the_timeline_gets_mar
     expect(page.locator(".paintings li").last).to_have_text("Trimmed off")
     assert requests["keyframes"][0]["likely"] == [0.083]
     assert requests["keyframes"][0]["duration"] == requests["painted"][0]["duration"] == 0.75
-    for name, index in ("Paint the next keyframe at 0:00.38", "9"), ("Keyframe at 0:00.08", "2"):
+    for name, index in ("Paint the next keyframe at 0:00.37", "9"), ("Keyframe at 0:00.08", "2"):
         button(page.locator(".timeline"), name).click()
         expect(page.get_by_label("Frame", exact=True)).to_have_value(index)
     button(page, "Whole video").click()

@@ -10,10 +10,12 @@ import cv2
 import numpy as np
 
 from scenivid.effects.masks.formats import Format, format_of, unselected
+from scenivid.effects.masks.spill import remove_spill
 from scenivid.effects.scene import Scene
 from scenivid.errors import InputError, count_noun
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
+from scenivid.machine.times import FrameStarts
 from scenivid.notes import Note
 from scenivid.pixels import Clip
 from scenivid.video.container import is_pipe
@@ -85,7 +87,7 @@ class UserMask:
         """Raise InputError if the mask ends before the part of the source that begins at `start`."""
         source = self._source
         if source is not None and source.seconds is not None and source.frames:
-            first = int(np.searchsorted(source.seconds, float(start or 0) - 1e-6))
+            first = FrameStarts(len(source.seconds), source.seconds.item).frame_at(start or 0)
             last = min(first + source.frames, len(source.seconds)) - 1
             self._number(Fraction(float(source.seconds[last])))
 
@@ -111,6 +113,8 @@ class UserMask:
     def __call__(self, scene: Scene) -> None:
         with scene.turn.in_order("mask"):
             kept = self._read(scene)
+        if scene.result.alpha is not None:
+            remove_spill(scene.result, kept)
         scene.result.mix(scene.source, kept)
 
     def _read(self, scene: Scene) -> Plane:

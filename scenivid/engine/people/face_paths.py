@@ -25,6 +25,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Planes
 from scenivid.machine.paths import cached_by_file
+from scenivid.machine.times import ROUNDING_S
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
@@ -139,7 +140,7 @@ class FaceSearch:
         lut: Path | None = None,
         extras: Container[str] | None = None,
     ) -> None:
-        """Search the first frame that begins `time_s` or more after the source's first.
+        """Search the frame at `time_s` after the source's first.
 
         Args:
             extras: the optional models that may be used, as in `face_models`.
@@ -235,8 +236,13 @@ class FaceSearch:
             if end <= 0:
                 return
             try:
-                with self._open(start, end - start) as reader:
-                    clips = [clip for clip in self._read(reader) if clip.pts != self._frame.pts]
+                with self._open(start, end - start + 2 * ROUNDING_S) as reader:
+                    # The chunks overlap, since a reader takes their limits for rounded times of frames.
+                    clips = [
+                        clip
+                        for clip in self._read(reader)
+                        if start <= clip.pts[0] - self._info.start < end and clip.pts != self._frame.pts
+                    ]
             except InputError:  # the source has ended, or has damage that the run reports
                 return
             while clips:

@@ -43,7 +43,7 @@ class FacePoint:
 
     @classmethod
     def rounded(cls, x: float, y: float, time_s: Fraction | float) -> FacePoint:
-        """A short point within the frame. Rounding the time up would select the next frame."""
+        """A short point within the frame."""
         x, y = (round(min(max(float(fraction), 0), 1), 3) for fraction in (x, y))
         return cls(x, y, Fraction(floor(1000 * time_s), 1000))
 

@@ -44,7 +44,7 @@ class Shot:
 
     @property
     def at(self) -> str:
-        """A time within the first frame, for an entry of `shots`."""
+        """The time of the first frame in milliseconds, for `start`, `end` or an entry of `shots`."""
         return f"{ceil(round(1000 * self.start, 3)) / 1000:.3f}"
 
 

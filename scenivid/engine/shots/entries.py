@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from difflib import get_close_matches
 from fractions import Fraction
+from math import ceil, floor
 from pathlib import Path
 from typing import Any
 
@@ -20,9 +21,8 @@ from scenivid.machine.filenames import expand_home
 from scenivid.machine.times import Time
 from scenivid.machine.toml import read_toml
 from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS
+from scenivid.video.frame_clock import FrameClock
 
-ROUNDING_S = Fraction(1, 2000)
-"""A time that is rounded to milliseconds still names its frame."""
 _KEYS = ("at", "cut", *(name.replace("_", "-") for name in LOOK_OPTIONS))
 _POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters}
 
@@ -43,6 +43,11 @@ class ShotEntry:
     @property
     def has_effect(self) -> bool:
         return self.cut or bool(self.options)
+
+    def find_frame(self, clock: FrameClock) -> int:
+        """The frame at which the entry cuts, or else a frame of the shot that contains its time."""
+        position = clock.starts.position(clock.seconds(self.at))
+        return min(ceil(position) if self.cut else floor(position), clock.starts.count - 1)
 
     @property
     def look_key(self) -> str:

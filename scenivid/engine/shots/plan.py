@@ -19,12 +19,13 @@ from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shots.detection import find_cuts, find_cuts_on_host
-from scenivid.engine.shots.entries import ROUNDING_S, ShotEntry, errors_at
+from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.engine.still import still_settings
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
+from scenivid.machine.times import FrameCount
 from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
 from scenivid.stages.shots import Cut, LeadIn
 from scenivid.video.frame_clock import FrameClock
@@ -33,7 +34,6 @@ from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 
 _CUTS_FILE = "cuts.json"
-_EPSILON_S = Fraction(1, 10**6)
 _LONG_SCAN = 1000
 """Frames from which the search for cuts is announced."""
 _log = logging.getLogger(__name__)
@@ -164,6 +164,12 @@ class ShotPlanner:
     def _run_look(self) -> str:
         return digest_look(self.journal.fingerprint.settings)
 
+    @cached_property
+    def _clock(self) -> FrameClock:
+        timeline = self.reader.timeline
+        scan = None if timeline is None else VideoScan(self.reader.info, timeline)
+        return FrameClock(self.source, self.settings.reading, scan=scan)
+
     def _check_record(self, earlier: EarlierOutput | None) -> tuple[Record | None, str]:
         """The record from which shots can be copied, or the reason why there is none."""
         if earlier is None or (record := earlier.record) is None:
@@ -182,15 +188,14 @@ class ShotPlanner:
         entries, info = shot_entries(self.settings), self.reader.info
         if entries and (self.reader.seconds is None or self.settings.painted_film):
             raise ConfigError("--shots needs a video file or an image sequence to stylize: omit it")
-        clock = FrameClock(self.source, self.settings.reading)
         located = []
         for entry in entries:
             with errors_at(entry.place):
-                time = clock.seconds(entry.at)
+                time = self._clock.seconds(entry.at)
                 if info.duration is not None and time >= info.duration:
                     end = f"{self.source.name} ends at {float(info.duration):.3f} s"
                     raise ConfigError(f"the time is beyond the end, since {end}: choose an earlier one")
-            located.append((frame_index_at(self.reader, info.start + time + ROUNDING_S), entry))
+            located.append((entry.find_frame(self._clock), entry))
         return located
 
     def _load_cuts(self, record: Record | None, forced: list[int]) -> list[Cut]:
@@ -222,9 +227,8 @@ class ShotPlanner:
 
     def _open_between(self, first: int, last: int) -> VideoReader:
         """Open these frames, and the earlier ones that the detection needs."""
-        assert self.reader.seconds is not None
-        start = max(Fraction(0), Fraction(self.reader.seconds[max(0, first - CONTEXT_FRAMES)]) - _EPSILON_S)
-        return self._open(start, Fraction(self.reader.seconds[last]) + _EPSILON_S - start)
+        start = FrameCount(max(0, first - CONTEXT_FRAMES))
+        return self._open(*self._clock.span(start, None, FrameCount(last + 1)))
 
     def _assign(
         self, entries: list[tuple[int, ShotEntry]], cuts: list[Cut], forced: list[int]
@@ -254,9 +258,7 @@ class ShotPlanner:
         self, entries: list[tuple[int, ShotEntry]], first: int, forced: list[int]
     ) -> list[tuple[int, ShotEntry]]:
         """Drop the entries outside an excerpt, unless their shots reach into it."""
-        start, duration, seconds = self.settings.start or 0, self.settings.duration, self.reader.seconds
-        assert seconds is not None
-        stop = len(seconds) if duration is None else bisect_left(seconds, start + duration - _EPSILON_S)
+        stop = self._clock.starts.window(self.settings.start, self.settings.duration).stop
         frames = sorted(frame for frame, _ in entries)
         low, high = first, stop - 1
         for frame in reversed(frames[: bisect_left(frames, first)]):

@@ -12,6 +12,7 @@ from pathlib import Path
 from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine.times import FrameStarts
 from scenivid.video.container import check_size, open_container, open_pipe, video_stream
 from scenivid.video.describe import describe
 from scenivid.video.info import VideoInfo
@@ -113,13 +114,15 @@ def _repair_timestamps(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterato
 def _trim(
     frames: Iterator[VideoFrame], info: VideoInfo, start: Fraction | None, duration: Fraction | None
 ) -> Iterator[VideoFrame]:
-    """The frames that begin in [start, start + duration), seconds after the first."""
-    begin = info.start + (start or 0)
-    end = None if duration is None else begin + duration
+    """The frames of the range. Each is judged along with the first one and the expected next one."""
+    first: list[Fraction] = []
     for frame in frames:
         assert frame.pts is not None
-        time = frame.pts * info.time_base
-        if end is not None and time >= end:
+        time = frame.pts * info.time_base - info.start
+        known = [*first, time, time + 1 / info.rate_hz]
+        window = FrameStarts(len(known), known.__getitem__).window(start, duration)
+        if window.stop <= len(first):
             return
-        if time >= begin:
+        if window.start <= len(first):
+            first = known[:1]
             yield frame

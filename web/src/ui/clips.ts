@@ -1,7 +1,7 @@
 /** Opening files, remembering them across reloads, and starting their jobs. */
 import { batch, effect } from "@preact/signals";
 import type { Failure, Job, Painting, ShotOptions, Source, Trim } from "./backend.ts";
-import { localError, parseTimecode, t } from "./i18n.ts";
+import { localError, parseTime, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult } from "./playback.ts";
 import {
@@ -180,9 +180,7 @@ function toPainting(entry: string, known: Painting[] = []): Painting {
 
 /** A job that a script has submitted may give the time of a shot as text. */
 const inSeconds = (entry: ShotOptions, { rate }: Source): ShotOptions =>
-  typeof entry.at === "number"
-    ? entry
-    : { ...entry, at: (parseTimecode(String(entry.at).replace(/s$/, ""), rate) + 0.5) / rate };
+  typeof entry.at === "number" ? entry : { ...entry, at: parseTime(String(entry.at).replace(/s$/, ""), rate) };
 
 /** Goes back to the clip and the options of a job, and plays its result. */
 export async function openJob({

@@ -1,6 +1,7 @@
 /** The cuts of each source, which are searched a few seconds at a time, and the shots between them. */
 import { signal } from "@preact/signals";
 import type { ShotOptions, Source } from "./backend.ts";
+import { frameFrom, positionOf } from "./i18n.ts";
 
 /** Seconds of video that one request searches: every frame has to be decoded. */
 export const CHUNK_S = 5;
@@ -18,8 +19,9 @@ export function addCuts({ id, rate }: Source, chunk: number, times: number[]): v
 /** The chunk that decides whether a frame begins a shot. A chunk includes its end, but not its start. */
 export const chunkOf = (index: number, { rate }: Source) => Math.ceil(index / rate / CHUNK_S) - 1;
 
-/** The frame that is on screen at the time of an entry. */
-export const frameAt = ({ at }: ShotOptions, { rate }: Source) => Math.floor(at * rate + 0.01);
+/** The frame at which an entry cuts, or else a frame of the shot that contains its time. */
+export const frameAt = ({ at, cut }: ShotOptions, { rate }: Source) =>
+  cut ? frameFrom(at, rate) : Math.floor(positionOf(at, rate));
 
 /** The shots that are known so far. They cover the whole source. */
 export function listShots(of: Source, entries: ShotOptions[]): Shot[] {

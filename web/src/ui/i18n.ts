@@ -43,22 +43,38 @@ export function clock(seconds: number): string {
   return `${minutes < 60 ? minutes : `${Math.floor(minutes / 60)}:${padded(minutes % 60)}`}:${padded(whole % 60)}`;
 }
 
-/** The time of a frame, with enough decimals to tell frames apart: 1:05.50. */
+/** The frame that begins within a millisecond of a time, or else halfway between two, as in machine/times.py. */
+export function positionOf(seconds: number, rate: number): number {
+  const nearest = Math.round(seconds * rate);
+  return Math.abs(nearest / rate - seconds) < 0.0010005 ? nearest : Math.floor(seconds * rate) + 0.5;
+}
+
+/** The first frame that begins at a time or later. */
+export function frameFrom(seconds: number, rate: number): number {
+  return Math.ceil(positionOf(seconds, rate));
+}
+
+/** The time of a frame: 1:05.50. It is rounded down, so that it names this frame when it is typed in. */
 export function timecode(frame: number, rate: number): string {
-  const [seconds, decimals] = (frame / rate).toFixed(rate < 100 ? 2 : 3).split(".");
+  const digits = rate < 90 ? 2 : 3,
+    time = Math.floor((frame / rate) * 10 ** digits + 1e-6) / 10 ** digits;
+  const [seconds, decimals] = time.toFixed(digits).split(".");
   return `${clock(Number(seconds))}.${decimals}`;
 }
 
-/** The frame number of a time (65.5 or 1:05.5), of 98f, or of a timecode (0:01:05:12); NaN for other text. */
-export function parseTimecode(text: string, rate: number): number {
-  if (/^\s*\d+f\s*$/.test(text)) return parseInt(text, 10);
+/** The seconds of a time (65.5 or 1:05.5), of 98f, or of a timecode (0:01:05:12); NaN for other text. */
+export function parseTime(text: string, rate: number): number {
+  if (/^\s*\d+f\s*$/.test(text)) return parseInt(text, 10) / rate;
   if (!/^\s*\d+((:\d+){3}|(:\d+){0,2}([.,]\d+)?)\s*$/.test(text)) return NaN;
   const parts = text.replace(",", ".").split(":").map(Number),
     frames = parts.length === 4 ? parts.pop()! : null;
   const seconds = parts.reduce((sum, value) => 60 * sum + value);
-  if (frames === null) return Math.round(seconds * rate);
+  if (frames === null) return seconds;
   const perSecond = Math.max(1, Math.round(rate));
-  return frames < perSecond ? seconds * perSecond + frames : NaN;
+  if (frames >= perSecond) return NaN;
+  // At an NTSC rate, a timecode runs slow. Any other fraction is the average of a variable rate.
+  const isNtsc = Math.abs(1.001 * rate - perSecond) < 0.002;
+  return (seconds * perSecond + frames) / (isNtsc ? rate : perSecond);
 }
 
 export function fileSize(bytes: number): string {

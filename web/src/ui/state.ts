@@ -17,6 +17,7 @@ import type {
 } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
 import { entryOf, listShots, shotAt } from "./cuts.ts";
+import { frameFrom } from "./i18n.ts";
 import { load, renameKeys, store } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
@@ -225,8 +226,9 @@ export const trimKey = ({ start, duration }: Trim) => `${start ?? 0}+${duration 
 
 /** The first frame of a range, and the one after its last. */
 export function rangeOf({ start, duration }: Trim, { rate, frames }: Source): [number, number] {
-  const index = (time: number) => Math.min(frames, Math.max(0, Math.ceil(time * rate - 0.01)));
-  return [index(start ?? 0), duration ? index((start ?? 0) + duration) : frames];
+  const index = (time: number) => Math.min(frames, Math.max(0, frameFrom(time, rate)));
+  const first = index(start ?? 0);
+  return [first, duration ? index(Math.min(start ?? 0, first / rate) + duration) : frames];
 }
 
 /** The range from frame `first` up to, but without, frame `end`. */

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Source } from "./backend.ts";
 import { Button, focusSlider } from "./controls.tsx";
 import { entryOf, type Shot } from "./cuts.ts";
-import { type Key, parseTimecode, t, timecode } from "./i18n.ts";
+import { frameFrom, type Key, parseTime, t, timecode } from "./i18n.ts";
 import { frameOf } from "./keyframe-edits.ts";
 import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
 import { canPlay, motion, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
@@ -248,7 +248,7 @@ function VideoControls({ of }: { of: Source }) {
   const trim = (from: number, to: number) => setOptions(trimTo(from, to, of)),
     excerpt = Math.round(EXCERPT_S * rate);
   function enter() {
-    const index = parseTimecode(draft.value ?? "", rate);
+    const index = frameFrom(parseTime(draft.value ?? "", rate), rate);
     draft.value = null;
     if (index >= 0) seek(index);
   }

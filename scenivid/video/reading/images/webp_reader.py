@@ -12,6 +12,7 @@ import numpy.typing as npt
 from PIL import Image
 
 from scenivid.errors import InputError
+from scenivid.machine.times import FrameStarts
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
 from scenivid.video.headers import webp
@@ -76,11 +77,11 @@ def webp_reader(
     """
     info, durations_ms = describe_webp(path, settings)
     times = [time * _MILLISECOND for time in itertools.accumulate(durations_ms[:-1], initial=0)]
-    begin = start or Fraction(0)
-    end = None if duration is None else begin + duration
-    indices = [index for index, time in enumerate(times) if time >= begin and (end is None or time < end)]
+    indices = FrameStarts(len(times), times.__getitem__).window(start, duration)
     if not indices:
-        raise InputError(f"{path}: there is no frame in the requested range (start {float(begin):.3f} s)")
+        raise InputError(
+            f"{path}: there is no frame in the requested range (start {float(start or 0):.3f} s)"
+        )
 
     def read_frames(diagnostics: ReadDiagnostics) -> Iterator[npt.NDArray[np.uint8]]:
         index = indices[0]

@@ -5,8 +5,9 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from fractions import Fraction
-from math import ceil, floor
+from math import floor
 
+from scenivid.machine.times import FrameStarts
 from scenivid.video.reading.integrity.result import ContainerIntegrity
 from scenivid.video.reading.timestamps.clock import StreamClock
 
@@ -58,15 +59,9 @@ class Timeline:
             return (self.pts[index] - self.pts[0]) * self.time_base
         return (self.pts[-1] - self.pts[0] + self.durations[-1]) * self.time_base
 
-    def window(self, start: Fraction | None, duration: Fraction | None) -> range:
-        """Indices of the frames that begin in [start, start + duration), seconds after the first."""
-        first, last = 0, len(self.pts)
-        begin = start or Fraction(0)
-        if start is not None:
-            first = bisect_left(self.pts, self.pts[0] + ceil(begin / self.time_base))
-        if duration is not None:
-            last = bisect_left(self.pts, self.pts[0] + ceil((begin + duration) / self.time_base))
-        return range(first, max(first, last))
+    @property
+    def starts(self) -> FrameStarts:
+        return FrameStarts(len(self), self.seconds)
 
     def keys_before(self, pts: int) -> tuple[int, ...]:
         """Return the timestamps of the keyframes at or before `pts`, in increasing order."""
