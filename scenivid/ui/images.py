@@ -11,10 +11,11 @@ import cv2
 import numpy as np
 from PIL import Image
 
+from scenivid.engine.preview.footage import open_at, with_tone_map
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.ui.choices import exact_time
-from scenivid.ui.sources import SourceFile, cached_probe, open_at, with_tone_map
+from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.video.colour_conversion import Lut
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video

@@ -6,18 +6,17 @@ import contextlib
 import shutil
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.preview.footage import Footage
 from scenivid.errors import InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.ui.choices import Choices
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
 from scenivid.video.info import VideoInfo
-from scenivid.video.open import open_scanned, open_video, probe, scan_video
+from scenivid.video.open import probe
 from scenivid.video.poster import poster_time
-from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.transparency import is_transparent
 
@@ -28,25 +27,15 @@ _DEFAULT_READING = ReadSettings()
 
 
 @dataclass(frozen=True)
-class SourceFile:
+class SourceFile(Footage):
     """A video, image or image sequence, with the properties that the front end needs."""
 
     name: str
     """Its name in the API: `upload:<id>`, or its path."""
-    path: Path
     title: str
     """The file's name, for display."""
-    width: int
-    height: int
-    rate_hz: float
     frames: int | None
-    duration: float | None
-    """Seconds."""
-    still: bool
-    """Whether it is a single image."""
     hdr: bool = False
-    reading: ReadSettings = _DEFAULT_READING
-    """How the job of a request would read it."""
     transparent: bool = False
     """Whether it is a video with transparency."""
 
@@ -59,7 +48,7 @@ class SourceFile:
         duration = None if still or info.duration is None else float(info.duration)
         size, rate_hz = (info.width, info.height), float(info.rate_hz)
         return cls(
-            name, path, path.name, *size, rate_hz, info.frames, duration, still, info.color.hdr, reading,
+            path, *size, rate_hz, duration, still, reading, name, path.name, info.frames, info.color.hdr,
             transparent=not still and is_transparent(info),
         )  # fmt: skip
 
@@ -171,8 +160,6 @@ class Sources:
 
 cached_probe = cached_by_file(probe)
 """Every move of a slider asks for it again."""
-_cached_scan = cached_by_file(scan_video, 8)
-"""The frame times of a long video take longer to read than a frame."""
 
 
 @cached_by_file
@@ -182,20 +169,6 @@ def poster_at(path: Path, reading: ReadSettings = _DEFAULT_READING) -> float:
         return float(poster_time(path, reading))
     except InputError:  # reported when the frame itself is requested
         return 0.0
-
-
-def with_tone_map(info: VideoInfo, tone_map: str | None) -> VideoInfo:
-    """Apply a job's `tone_map` to a cached description, which has the automatic curve."""
-    if tone_map is None or tone_map == "auto":
-        return info
-    return replace(info, color=replace(info.color, tone_map=tone_map))
-
-
-def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:
-    """Open a reader at `start`, reusing the file's cached frame times."""
-    if scan := _cached_scan(source.path):
-        return open_scanned(scan, start, settings=source.reading)
-    return open_video(source.path, start=start, how=source.reading)
 
 
 def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:

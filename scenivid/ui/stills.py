@@ -19,6 +19,8 @@ import numpy as np
 from scenivid.anime.survey import Survey
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import list_points
+from scenivid.engine.preview.footage import open_at
+from scenivid.engine.preview.lead_in import LeadIn
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
@@ -39,9 +41,8 @@ from scenivid.ui.images import (
     read_frame,
     square_pixels,
 )
-from scenivid.ui.lead_in import LeadIn
 from scenivid.ui.priority_lock import PriorityLock
-from scenivid.ui.sources import SourceFile, cached_probe, open_at
+from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.storage import strip_folders
 from scenivid.ui.work.propagation import engine_settings
 from scenivid.video.reading.reader import VideoReader

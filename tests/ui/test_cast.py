@@ -48,7 +48,7 @@ def surveys(monkeypatch):
             for x in POSITIONS
         ]
 
-    monkeypatch.setattr("scenivid.ui.lead_in.LeadIn.survey", survey)
+    monkeypatch.setattr("scenivid.engine.preview.lead_in.LeadIn.survey", survey)
     monkeypatch.setattr("scenivid.ui.stills.describe_faces", describe_faces)
     monkeypatch.setattr("scenivid.ui.stills.reach_chosen_faces", lambda *_: True)
     monkeypatch.setattr("scenivid.ui.stills.StillRenderer._download_models", lambda *_: None)

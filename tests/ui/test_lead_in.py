@@ -17,13 +17,13 @@ from scenivid.effects import layers
 from scenivid.effects.sky.layer import Sky
 from scenivid.engine import stylize
 from scenivid.engine.observer import serial_parts
+from scenivid.engine.preview import lead_in
+from scenivid.engine.preview.cuts import cuts_between
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.stream import frames
 from scenivid.perception.sky import SkyDetection
 from scenivid.progress import Meter
-from scenivid.ui import lead_in
 from scenivid.ui.choices import Choices, exact_time
-from scenivid.ui.cuts import cuts_between
 from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.work.preview import frame_file, render_preview
@@ -144,7 +144,7 @@ def test_a_long_analysis_opens_its_source_once_and_scrubbing_back_repeats_little
 
 def test_earlier_shots_are_not_analysed_and_the_cuts_of_the_timeline_are_reused(source, steps, monkeypatch):
     assert cuts_between(source, 0, 5) == [CUT / 10]
-    monkeypatch.delattr("scenivid.ui.cuts._search_cuts")
+    monkeypatch.delattr("scenivid.engine.preview.cuts._search_cuts")
     StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
     assert CUT - lead_in.CUT_HISTORY <= steps[0] < CUT and steps[-1] == CUT + 2
 

@@ -17,6 +17,7 @@ from scenivid.ui.estimate import estimate
 from scenivid.ui.service import UiService
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.work.jobs import REPORT
+from scenivid.video.reading.settings import ReadSettings
 
 
 def test_an_archive_holds_every_file_and_is_written_while_it_is_sent(tmp_path: Path) -> None:
@@ -37,8 +38,8 @@ def test_results_of_one_name_get_numbers() -> None:
 
 
 def test_the_time_of_jobs_follows_from_one_that_is_done(service: UiService, clip: Path) -> None:
-    small = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
-    large = SourceFile("large", clip, "large", 960, 640, 25.0, 250, 10.0, False)
+    small = SourceFile(clip, 96, 64, 25.0, 0.44, False, ReadSettings(), str(clip), clip.name, 11)
+    large = SourceFile(clip, 960, 640, 25.0, 10.0, False, ReadSettings(), "large", "large", 250)
     assert estimate(service.queue, [small, large], Choices()) == {"frames": 261, "seconds": None}
     found = estimate(service.queue, [large], Choices("scene", quality="best"), lambda *_: (0.5, (640, 960)))
     assert found == {"frames": 250, "seconds": pytest.approx(250 * 0.5, abs=3)}  # from a frame painted now
@@ -53,7 +54,7 @@ def test_the_time_of_jobs_follows_from_one_that_is_done(service: UiService, clip
 
 
 def test_an_image_job_sets_no_speed_and_effects_add_to_the_estimate(service, clip):
-    source = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 1000, 40.0, False)
+    source = SourceFile(clip, 96, 64, 25.0, 40.0, False, ReadSettings(), str(clip), clip.name, 1000)
     job = service.queue.submit("me", source, Choices())
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 1, "seconds": 3.0, "settings": {"inference_size": "96x64"}}
@@ -66,7 +67,7 @@ def test_an_image_job_sets_no_speed_and_effects_add_to_the_estimate(service, cli
 
 
 def test_the_estimate_follows_quality_and_size(service, clip):
-    source = SourceFile(str(clip), clip, clip.name, 1920, 1080, 25.0, 1000, 40.0, False)
+    source = SourceFile(clip, 1920, 1080, 25.0, 40.0, False, ReadSettings(), str(clip), clip.name, 1000)
     job = service.queue.submit("me", replace(source, width=96, height=64), Choices(quality="best"))
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 1000, "seconds": 1.0, "settings": {"inference_size": "96x64"}}

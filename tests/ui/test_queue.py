@@ -14,12 +14,13 @@ from scenivid.ui.service import UiService
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.work.jobs import UiJob, transition
 from scenivid.ui.work.queue import MAX_QUEUED
+from scenivid.video.reading.settings import ReadSettings
 
 
 @pytest.fixture
 def source(clip: Path) -> SourceFile:
     """A clip, as the API would call it."""
-    return SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
+    return SourceFile(clip, 96, 64, 25.0, 0.44, False, ReadSettings(), str(clip), clip.name, 11)
 
 
 def _state(service: UiService, job: UiJob) -> str:

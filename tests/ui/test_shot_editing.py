@@ -16,7 +16,7 @@ expect = sync_api.expect
 @pytest.fixture
 def clip(tmp_path, monkeypatch):
     """Three shots of half a second."""
-    monkeypatch.setattr("scenivid.ui.cuts._search_cuts", lambda *_: [0.5, 1.0])
+    monkeypatch.setattr("scenivid.engine.preview.cuts._search_cuts", lambda *_: [0.5, 1.0])
     return h264_clip(tmp_path / "a.mp4", frames=36)
 
 
@@ -145,7 +145,7 @@ def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_
         if body.get("before") or not body.get("thumbnail"):
             route.continue_()
 
-    monkeypatch.setattr("scenivid.ui.cuts._search_cuts", lambda _, start, end: [start + 1.25])
+    monkeypatch.setattr("scenivid.engine.preview.cuts._search_cuts", lambda _, start, end: [start + 1.25])
     page.route("**/api/stills", hold_tiles)
     bring(page, h264_clip(tmp_path / "a.mp4", frames=24 * 12))
     expect(page.locator(".mark_cut")).to_have_count(3)

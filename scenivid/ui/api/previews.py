@@ -15,6 +15,7 @@ from fastapi.responses import Response
 from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 
+from scenivid.engine.preview.cuts import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
@@ -38,7 +39,6 @@ from scenivid.ui.api.messages import (
 from scenivid.ui.api.times import resolve_request
 from scenivid.ui.cast import add_point
 from scenivid.ui.choices import Choices, exact_time
-from scenivid.ui.cuts import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.ui.service import UiService
 from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders

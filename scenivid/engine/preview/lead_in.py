@@ -21,6 +21,8 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.people.surveyor import Surveyor, can_survey
+from scenivid.engine.preview.cuts import CUT_HISTORY, STEP_S, find_last_cut
+from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
 from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
@@ -30,8 +32,6 @@ from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
-from scenivid.ui.cuts import CUT_HISTORY, STEP_S, find_last_cut
-from scenivid.ui.sources import SourceFile, open_at, with_tone_map
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.colour_tags import FULL, MATRIX_TAGS, output_tags
 from scenivid.video.reading.reader import VideoReader
@@ -61,7 +61,7 @@ class _Analysis:
     """An open reader with its analyser. It outlasts a slice, since a seek can take longer than one."""
 
     def __init__(
-        self, source: SourceFile, request: Request, key: _Key, start: Fraction, last: _Checkpoint | None
+        self, source: Footage, request: Request, key: _Key, start: Fraction, last: _Checkpoint | None
     ) -> None:
         """Begin at `start`, which is the time of `last` if there is one."""
         self.last = last
@@ -118,7 +118,7 @@ class LeadIn:
         self._checkpoints = [one for one in self._checkpoints if one.key[0].exists()]
 
     def follow(
-        self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float | None
+        self, source: Footage, time_s: Fraction, settings: StylizeSettings, deadline: float | None
     ) -> tuple[ShotState, float]:
         """Return the state at a frame and 1, or else an empty state and the fraction that is analysed.
 
@@ -147,7 +147,7 @@ class LeadIn:
         return last.shot, 1.0
 
     def survey(
-        self, source: SourceFile, settings: StylizeSettings, deadline: float | None = inf
+        self, source: Footage, settings: StylizeSettings, deadline: float | None = inf
     ) -> Survey | None:
         """The people of the whole source, as a run casts them; None if they aren't known by the deadline."""
         if source.still or not settings.effects.faces:
@@ -178,13 +178,13 @@ class LeadIn:
         surveyor = self._surveyors[key]
         return surveyor.survey if deadline is None else surveyor.advance(deadline)
 
-    def _request(self, source: SourceFile, settings: StylizeSettings) -> Request:
+    def _request(self, source: Footage, settings: StylizeSettings) -> Request:
         size = source.height, source.width
         return Request(settings, size, model_cache=self._models, still=source.still)
 
     def _advance(
         self,
-        source: SourceFile,
+        source: Footage,
         request: Request,
         key: _Key,
         last: _Checkpoint | None,
