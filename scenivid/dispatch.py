@@ -11,6 +11,7 @@ from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
+from scenivid.video.container import is_pipe
 
 if TYPE_CHECKING:
     from scenivid.cluster.pool import WorkerPool
@@ -28,7 +29,8 @@ def stylize_video(
 ) -> Report:
     """Run `engine.stylize`, split into parts if a pool is given or has left unfinished parts to resume."""
     cache = cache or default_cache()
-    if pool is None and not (settings.resume and has_unfinished_parts(output)):
+    has_pipe = any(map(is_pipe, filter(None, (source, settings.painted_film))))
+    if pool is None and (stylizer is not None or has_pipe or not has_unfinished_parts(output)):
         return stylize_cached(cache, source, output, settings, progress, stylizer)
     from scenivid.cluster.pool import InlinePool
     from scenivid.cluster.split import stylize_in_parts

@@ -8,6 +8,8 @@ REINSTALL_ADVICE = "run `pip install .` in scenivid's folder"
 """scenivid is not on PyPI, where its name could be somebody else's."""
 RESTART_ADVICE = "begin again with --overwrite and without --resume"
 """For a stopped run that can't continue."""
+KEPT_ADVICE = "run the same command to resume"
+"""Ends the note of an exception that has interrupted a run with finished segments."""
 _FAILED_ALLOCATION = (
     "out of memory",  # CUDA, MPS
     "_status_alloc_failed",  # cuBLAS, cuDNN 8
@@ -80,6 +82,11 @@ def join_names(names: Sequence[str], most: int) -> str:
 
 def one_line(error: BaseException) -> str:
     """Format an error as one line for the user. An unexpected error is marked as a bug to report."""
+    kept = (f" ({note})" for note in getattr(error, "__notes__", ()) if note.endswith(KEPT_ADVICE))
+    return _describe(error) + "".join(kept)
+
+
+def _describe(error: BaseException) -> str:
     text = " ".join(str(error).split())
     lowercase = text.lower()
     if is_out_of_memory(error):

@@ -187,8 +187,8 @@ def run_jobs(
         One result for every job. Jobs that another process had locked come last.
 
     Raises:
-        Cancelled, KeyboardInterrupt: immediately; finished outputs are kept. Any other error only fails the
-            job in which it occurs.
+        Cancelled, KeyboardInterrupt: immediately; finished outputs and segments are kept. Any other error
+            only fails the job in which it occurs.
         ScenividError: with one cast, before the first job, if a point or the cast's record is unusable.
     """
     for result in run_in_order(jobs, stylizer, begun):
@@ -309,7 +309,7 @@ class JobRunner:
         settings = resolve_times(job.source, job.settings)
         job = replace(job, settings=settings)
         record, existing = read_record(record_file, settings.overwrite), output_digest(job.output)
-        current = self._fingerprint(job, record.done or record.begun)
+        current = self._fingerprint(job)
         interrupted = record.begun is not None and not record.begun.differences(current)
         if existing and not settings.overwrite:
             if not interrupted or existing == record.before:
@@ -322,7 +322,8 @@ class JobRunner:
             settings = replace(settings, overwrite=True)  # it is ours, but may lack frames or faces
         if interrupted and (self.resume or (has_stopped_run(job.output) and not job.settings.overwrite)):
             settings = replace(settings, resume=True)
-        protect_stopped_run(job.output, settings.resume, job.settings.overwrite)
+        if settings.overwrite != job.settings.overwrite:  # that permits replacing the output, but no run
+            protect_stopped_run(job.output, settings.resume, job.settings.overwrite, current)
         write_record(record_file, replace(record, begun=current, before=existing))
         creates_folder = job.source.is_dir() and not job.output.exists()
         try:
@@ -348,13 +349,11 @@ class JobRunner:
         notes = " ".join(report.notes)
         return Result(job.source, job.output, "done", notes, report.frames, report.seconds, report.characters)
 
-    def _fingerprint(self, job: Job, recorded: Fingerprint | None) -> Fingerprint:
+    def _fingerprint(self, job: Job) -> Fingerprint:
         style = job.settings.style
         if style not in self._digests:
             self._digests[style] = weights_digest(style)
         current = Fingerprint.of(job.source, job.settings, self._digests[style])
-        if recorded is not None and recorded.state == current.state:  # unmodified, so it needn't be read
-            return replace(current, content=recorded.content)
         with suppress(OSError):  # running the job reports the error
             current = current.with_content(job.source)
         return current

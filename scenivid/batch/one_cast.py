@@ -30,7 +30,7 @@ from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.face_point import FacePoint, list_points, resolve_points, split_file
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.request import Request
-from scenivid.engine.resume.fingerprint import Fingerprint, stat_digest
+from scenivid.engine.resume.fingerprint import content_digest, stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -60,7 +60,7 @@ class _Record:
 
     cast: SharedCast = field(default_factory=SharedCast)
     sources: dict[str, tuple[str, str]] = field(default_factory=dict)
-    """The `stat_digest` and the key by each source's name, so that an unmodified one needn't be read."""
+    """The `stat_digest` and the key by each source's name."""
     points: dict[str, str | None] = field(default_factory=dict)
     """As in `Lineup`, but with the key of the file in place of its name."""
 
@@ -200,10 +200,7 @@ class _Casting:
 
     def _identify(self, path: Path, settings: StylizeSettings) -> _Source:
         name, state = self._inputs.name(path), stat_digest(path)
-        recorded_state, key = self._record.sources.get(name, ("", ""))
-        if state != recorded_state:
-            key = Fingerprint(name, state, {}).with_content(path).content
-        lut = settings.lut and stat_digest(settings.lut)
+        key, lut = content_digest(path), settings.lut and content_digest(settings.lut)
         how = key, vars(settings.reading), lut, settings.style, settings.precision, sorted(self._models.files)
         views_file = self._inputs.records / FACES_FOLDER / f"{digest_names([ascii(how)])}.states"
         return _Source(name, path, settings, state, key, views_file)

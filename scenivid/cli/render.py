@@ -72,7 +72,7 @@ def render_video(
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
         _open_steps(settings, prepare) as (settings, open_step),
-        resume_hint(lambda: _resume_hint(output, settings.resume)),
+        resume_hint(lambda notes: notes[-1] if notes else _resume_hint(output)),
         announce_runs(settings, ray),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         open_step(source.name, "frames") as display,
@@ -204,19 +204,12 @@ def with_forecast(
     return update
 
 
-def _resume_hint(output: Path, resume: bool) -> str:
+def _resume_hint(output: Path) -> str:
     """Describe what remains if the run is stopped now, and how to resume it."""
-    from scenivid.engine.resume.work_folder import count_finished_frames
+    from scenivid.engine.resume.work_folder import count_finished_frames, describe_kept_frames
 
-    if str(output) == "-":
-        return NOTHING_LEFT
-    if not resume:
-        return f"{NOTHING_LEFT} (with --resume, an interrupted run can be continued)"
-    frames = count_finished_frames(output)
-    if not frames:
-        return "no segment was finished yet: the same command starts from the beginning"
-    verb = "is" if frames == 1 else "are"
-    return f"{count_noun(frames, 'frame')} {verb} kept; run the same command to resume"
+    frames = 0 if str(output) == "-" else count_finished_frames(output)
+    return describe_kept_frames(frames) if frames else NOTHING_LEFT
 
 
 def _forecast_text(source: Path, reading: ReadSettings, frame_s: float, remaining: int) -> str:

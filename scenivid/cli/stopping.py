@@ -7,7 +7,7 @@ import signal
 import socket
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NoReturn
 
@@ -18,23 +18,23 @@ from scenivid.machine.signals import INTERRUPTED, exit_immediately
 GRACE_S = dict.fromkeys(("stylize", "deflicker", "batch", "live"), 1.7) | {"ui": 3.5}
 """Seconds that a command gets to close what is open. The web UI also waits for its requests and its jobs."""
 NOTHING_LEFT = "nothing was left half-written"
-_hints: list[Callable[[], str]] = [lambda: NOTHING_LEFT]
+_hints: list[Callable[[Sequence[str]], str]] = [lambda notes: NOTHING_LEFT]
 """A stack of `resume_hint` callbacks; the last one applies."""
 
 
 @contextmanager
-def resume_hint(hint: Callable[[], str]) -> Iterator[None]:
+def resume_hint(hint: Callable[[Sequence[str]], str]) -> Iterator[None]:
     """If the run is stopped inside this block, append the text of `hint` to the final message.
 
-    `hint` may be called from another thread, while the main one hangs.
+    `hint` gets the notes of the exception. While the main thread hangs, another one calls it without any.
     """
     _hints.append(hint)
     try:
         yield
     except KeyboardInterrupt as stop:
-        raise Cancelled(f"stopped; {hint()}", INTERRUPTED) from stop
+        raise Cancelled(f"stopped; {hint(getattr(stop, '__notes__', ()))}", INTERRUPTED) from stop
     except Cancelled as stop:
-        raise Cancelled(f"{stop}; {hint()}", stop.status) from stop
+        raise Cancelled(f"{stop}; {hint(getattr(stop, '__notes__', ()))}", stop.status) from stop
     finally:
         _hints.pop()
 
@@ -72,7 +72,7 @@ def _watchdog(receiver: socket.socket, grace_s: float) -> None:
         number = received[0]
     threading.Event().wait(grace_s)
     with suppress(OSError, ValueError):  # not through logging: the main thread may hold its locks
-        sys.stderr.write(format_stop_message(f"stopped; {_hints[-1]()}"))
+        sys.stderr.write(format_stop_message(f"stopped; {_hints[-1](())}"))
     exit_now(128 + number)
 
 

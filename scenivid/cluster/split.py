@@ -24,7 +24,7 @@ from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Boundary, Journal, read_journal
-from scenivid.engine.resume.work_folder import SCAN_FOLDER, open_journal, settings_for_resume
+from scenivid.engine.resume.work_folder import SCAN_FOLDER, render_in_work_folder, settings_for_resume
 from scenivid.engine.run import Report, fingerprint_of, make_report
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
@@ -105,7 +105,8 @@ def stylize_in_parts(
     target = check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings))
     fingerprint = fingerprint_of(source, settings)
-    with open_journal(target, fingerprint, settings.resume, settings.overwrite) as journal:
+
+    def render(journal: Journal) -> tuple[_Coordinator, SplitPlan | None]:
         earlier = find_earlier(source, output, target.absolute(), settings, fingerprint)
         folder = journal.folder.absolute()
         job = SplitJob(source.absolute(), output.absolute(), settings, folder, fingerprint, earlier)
@@ -116,6 +117,9 @@ def stylize_in_parts(
             pool.cancel(coordinator.futures)
             raise
         keep_record(folder, source, output, target, fingerprint)
+        return coordinator, plan
+
+    coordinator, plan = render_in_work_folder(target, fingerprint, settings, render)
     reports = [result for future in coordinator.futures if isinstance(result := future.result(), Report)]
     last, seconds = reports[-1], time.perf_counter() - started  # the last task has completed the output
     lost = plan.lost if plan else last.frames_lost

@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from scenivid.engine.people.face_point import FacePoint
-from scenivid.engine.resume.fingerprint import stat_digest
+from scenivid.engine.resume.fingerprint import identify_input
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.style_source import find_model_source
+from scenivid.machine.compiled_cache import file_stamp
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
 from scenivid.styles.graded import with_grade
@@ -111,7 +112,7 @@ class ModelCache:
         from scenivid.engine.people.face_paths import FacePath
 
         return self._once(
-            (source, stat_digest(source), point, reading, lut, frozenset(extras)),
+            (source, identify_input(source), point, reading, lut, frozenset(extras)),
             lambda: FacePath(source, point, reading, lut, extras),
         )
 
@@ -143,8 +144,8 @@ class ModelCache:
             )
             return with_grade(model, grade)
 
-        times = (path and path.is_file() and path.stat().st_mtime_ns for path in files)
-        return self._once((*key, *files, *times), load)
+        stamps = (path and file_stamp(path) for path in files)
+        return self._once((*key, *files, *stamps), load)
 
     def _once(self, key: tuple[object, ...], create: Callable[[], T]) -> T:
         if key not in self._entries:

@@ -76,4 +76,4 @@ class Request:
     work_folder: Path | None = None
     """Where frames may wait on the disk; None for the system's temporary folder."""
     job_folder: Path | None = None
-    """What all workers and passes of a job share, and is deleted with it; None if there is only one pass."""
+    """What all workers and passes of a job share, and is deleted with it; None if it has no such folder."""

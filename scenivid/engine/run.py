@@ -1,13 +1,12 @@
 """A complete run in one process, from a video or an image sequence to another.
 
 Memory use doesn't grow with the length of the video, and an error anywhere stops every thread and leaves no
-partial file.
+partial file, only the finished segments in the work folder.
 """
 
 from __future__ import annotations
 
 import time
-from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -19,7 +18,7 @@ from scenivid.engine.observer import setup_observer
 from scenivid.engine.resolved_style import PreparationTime
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.journal import Journal
-from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
+from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, resolve_times
@@ -95,11 +94,13 @@ def stylize(
 ) -> Report:
     """Stylize a video, an image sequence or an image, and write the result.
 
+    An exception, `KeyboardInterrupt` included, keeps the finished segments, and the same call continues.
+
     Args:
         source: a file, a folder, a named pipe, or `-` for the standard input.
         output: a file, a folder, or `-` for the standard output.
-        stylizer: used in place of `settings.style`. `resume` recognizes it by its class name and its card,
-            so whatever changes its output, such as a prompt, belongs in the card's `params`.
+        stylizer: used in place of `settings.style`. A stopped run recognizes it by its class name and its
+            card, so whatever changes its output, such as a prompt, belongs in the card's `params`.
         **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
 
     Raises:
@@ -132,15 +133,12 @@ def stylize_cached(
     target = output if piped else check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer)
-    if piped:  # the standard output has no work folder
-        opened: AbstractContextManager[Journal] = nullcontext(Journal(target, fingerprint))
-    else:
-        opened = open_journal(target, fingerprint, settings.resume, settings.overwrite, stylizer)
-    with opened as journal:
+
+    def render(journal: Journal) -> tuple[Session, int]:
         earlier = find_earlier(source, output, target, settings, fingerprint)
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if restarts := journal.boundary is not None and not journal.load_states():
-            journal.segments, journal.boundary, journal.shots = [], None, []
+            journal.segments, journal.boundary, journal.shots, journal.seconds = [], None, [], 0.0
         with Session(source, output, settings, journal, stylizer, cache, earlier) as session:
             if restarts:
                 journal.write()
@@ -149,6 +147,12 @@ def stylize_cached(
             frames = session.stylize(progress=progress)
         if not piped:
             keep_record(journal.folder, source, output, target, fingerprint)
+        return session, frames
+
+    if piped:  # the standard output has no work folder
+        session, frames = render(Journal(target, fingerprint))
+    else:
+        session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
     report = make_report(session, frames, output, time.perf_counter() - started)
     return add_keyframe_time(report, settings)
 
@@ -193,8 +197,7 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
     """
     try:
         weights = weights_digest(settings.style) if stylizer is None else identify_stylizer(stylizer)
-        fingerprint = Fingerprint.of(source, settings, weights)
-        return fingerprint.with_content(source) if settings.resume else fingerprint
+        return Fingerprint.of(source, settings, weights).with_content(source, quick=not settings.resume)
     except OSError as exc:
         if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc

@@ -345,7 +345,7 @@ class Session:
     ) -> Request:
         format = self._format
         needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
-        has_passes = self._settings.resume or self._settings.update or self._settings.shots
+        work_folder = None if is_standard_output(output) else self._journal.folder
         return Request(
             still_settings(self._settings) if format.is_still else self._settings,
             (format.info.height, format.info.width),
@@ -366,8 +366,8 @@ class Session:
             still=format.is_still,
             colour_memory=self._journal.allows(COLOUR_MEMORY),
             own_flicker=self._own_flicker,
-            work_folder=None if is_standard_output(output) else self._journal.folder,
-            job_folder=self._journal.job_folder or (self._journal.folder if has_passes else None),
+            work_folder=work_folder,
+            job_folder=self._journal.job_folder or work_folder,
         )
 
     def _list_resolved(self) -> dict[str, Any]:

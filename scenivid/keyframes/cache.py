@@ -12,9 +12,10 @@ from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import stat_digest
+from scenivid.engine.resume.fingerprint import identify_input, stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
+from scenivid.machine.compiled_cache import entry_name, model_cache
 from scenivid.machine.paths import cache_dir
 
 _DIGEST_SALT = 7
@@ -41,7 +42,8 @@ def cache_path(source: Path, settings: StylizeSettings, key: Iterable[object]) -
     """Return the cache file for a video, the settings that affect its decoding, and the values in `key`."""
     decoding = (settings.start, settings.duration, settings.inference_size, settings.lut, settings.reading)
     digest = hashlib.sha256()
-    for part in chain((_DIGEST_SALT, str(source), stat_digest(source), repr(decoding)), key):
+    video = (_DIGEST_SALT, str(source), stat_digest(source), repr(decoding))
+    for part in chain(video, _distinguish(video, source, settings.lut), key):
         data = part if isinstance(part, bytes) else repr(part).encode()
         digest.update(f"{len(data)} ".encode() + data)
     return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD_VERSION}.npz"
@@ -74,3 +76,15 @@ def trim_cache(index: Path, manifest: IndexManifest) -> None:
             else:
                 entry.with_suffix(".json").unlink(missing_ok=True)
                 entry.unlink()
+
+
+def _distinguish(video: object, source: Path, lut: Path | None) -> list[bytes]:
+    """The content of the files, if other content has had the same paths, size and mtime before.
+
+    The first content adds nothing to the name, so that stopped runs of all releases find their index.
+    """
+    content = " ".join(identify_input(path) for path in (source, lut) if path).encode()
+    name = entry_name("first content", video)
+    if (first := model_cache().read(name)) is None:
+        model_cache().write(name, content)
+    return [] if first in (None, content) else [content]

@@ -9,7 +9,7 @@ import json
 import os
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,8 @@ _TEMP_PATH_EXTRA = 40
 """Number of characters by which the longest temporary path exceeds the output's path."""
 _unfinished: dict[Path, int] = {}
 """Temporary files and folders not yet published or discarded, with the ID of the process that owns each."""
+_exit_callbacks: dict[Callable[[], object], int] = {}
+"""The same for the callbacks of `call_at_exit`."""
 
 
 @contextlib.contextmanager
@@ -84,6 +86,16 @@ def create_temp_folder(target: Path) -> Path:
 def remove_at_exit(path: Path) -> None:
     """Register a file or a folder for removal when this process exits."""
     _unfinished[path] = os.getpid()
+
+
+@contextlib.contextmanager
+def call_at_exit(callback: Callable[[], object]) -> Iterator[None]:
+    """Call `callback` if the process exits without leaving this block, as when its main thread hangs."""
+    _exit_callbacks[callback] = os.getpid()
+    try:
+        yield
+    finally:
+        del _exit_callbacks[callback]
 
 
 def publish(part: Path, target: Path, overwrite: bool) -> None:
@@ -191,6 +203,9 @@ def discard(part: Path) -> None:
 @atexit.register
 def discard_all() -> None:
     """Remove all unfinished outputs of this process, since a signal may come before a `with` guards them."""
+    for callback, process in list(_exit_callbacks.items()):
+        if process == os.getpid():
+            callback()
     for part, process in list(_unfinished.items()):
         if process == os.getpid():  # a forked process leaves its parent's alone
             discard(part)

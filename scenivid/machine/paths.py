@@ -80,7 +80,7 @@ def cached_by_file(function: Callable[..., _T], max_size: int = 64) -> Callable[
     @wraps(function)
     def call(path: Path, *rest: object) -> _T:
         stat = path.stat()
-        return cached((stat.st_mtime_ns, stat.st_size), path, *rest)
+        return cached((stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size), path, *rest)
 
     return call
 

@@ -6,12 +6,13 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
-from scenivid.errors import RESTART_ADVICE
+from scenivid.errors import KEPT_ADVICE, RESTART_ADVICE
 
 _DAMAGE = re.compile(
     r"[;,]? \(?(?:add --duration (?P<until>[\d.]+)\b|pass over).*--on-error skip\)?(?: to use what there is)?"
 )
 _RESTART = re.compile(rf",?:? ?(?:restore that, or )?{RESTART_ADVICE}.*")
+_KEPT = re.compile(rf" \([^(]*{KEPT_ADVICE}\)")
 _MEMORY = "out of memory"
 _SMALLER_INFERENCE_SIDE = 360
 """Offered when memory ran out, in pixels; it needs less than half the memory of the default size."""
@@ -28,7 +29,7 @@ class ErrorHint:
 
 def explain_error(error: str) -> ErrorHint:
     """Convert a one-line error."""
-    error = error.replace(" (scenivid frame)", "")
+    error = _KEPT.sub("", error).replace(" (scenivid frame)", "")
     if match := _DAMAGE.search(error):
         offers = []
         until = float(match["until"] or 0)

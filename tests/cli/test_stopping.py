@@ -91,14 +91,12 @@ main()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("words", "kept"), [(["--resume"], 8), ([], 0)])
-def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, words: list[str], kept: int) -> None:
-    clip, output = make_clip(tmp_path / "in.mkv"), tmp_path / "out.mkv"
-    program = SHORT_PIECES.format(frames=4, slow=False) + STOPS_ITSELF
-    command = [sys.executable, "-c", program, "stylize", str(clip), str(output), "--style", "none", *words]
+@pytest.mark.parametrize(("name", "number"), [("out.mkv", "SIGINT"), ("out/%03d.png", "SIGHUP")])
+def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, name: str, number: str) -> None:
+    clip, output = make_clip(tmp_path / "in.mkv"), tmp_path / name
+    program = SHORT_PIECES.format(frames=4, slow=False) + STOPS_ITSELF.replace("SIGINT", number)
+    command = [sys.executable, "-c", program, "stylize", str(clip), str(output), "--style", "none"]
     message = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
-    assert count_finished_frames(output) == kept
-    if kept:
-        assert message == "stopped; 8 frames are kept; run the same command to resume"
-    else:
-        assert message.startswith("stopped; nothing was left half-written") and "--resume" in message
+    assert count_finished_frames(output) == 8
+    assert message.startswith("stopped")
+    assert message.endswith("; 8 frames are kept; run the same command to resume")

@@ -110,15 +110,15 @@ def test_a_stopped_run_leaves_only_its_resume_state(location: Path) -> None:
             if done >= 9:
                 raise KeyboardInterrupt
 
-        for name, resume in (("a.y4m", False), ("a.mp4", False), ("a.webp", False), ("b.mp4", True)):
+        for name in "a.y4m", "a.webp", "b.mp4":
             try:
-                stylize("shots/in.mkv", name, StylizeSettings("none", resume=resume), stop)
+                stylize("shots/in.mkv", name, StylizeSettings("none"), stop)
             except KeyboardInterrupt:
                 print(name, *sorted(path.name for path in Path().glob(".*")))
-        stylize("shots/in.mkv", "b.mp4", StylizeSettings("none", resume=True))
+        stylize("shots/in.mkv", "b.mp4", StylizeSettings("none"))
         print(*sorted(path.name for path in Path().glob(".*")))
     """)  # fmt: skip
-    assert said.splitlines() == ["a.y4m", "a.mp4", "a.webp", "b.mp4 .b.mp4.work", ""]
+    assert said.splitlines() == ["a.y4m", "a.webp", "b.mp4 .b.mp4.work", ""]
 
 
 @pytest.mark.slow

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -88,6 +88,7 @@ def command(
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_in_order
     from scenivid.batch.shards import Claims, Shard, run_shard
     from scenivid.cli.first_line import announce_runs
+    from scenivid.engine.resume.work_folder import count_finished_frames
     from scenivid.imaging.jit.precompile import Precompiler
 
     settings = settings_from(options)
@@ -103,9 +104,11 @@ def command(
     claims = Claims(claim_expires)
     results: list[Result] = []
 
-    def describe_progress() -> str:
+    def describe_progress(notes: Sequence[str]) -> str:
         count = sum(result.status != "failed" for result in results)
         finished = f"{count} of {count_noun(len(jobs), 'source')} finished"
+        if frames := sum(count_finished_frames(job.output) for job in jobs):
+            finished += f", and {count_noun(frames, 'frame')} of the others kept"
         return finished if settings.overwrite else f"{finished}; run the same command to process the rest"
 
     def on_start(index: int, job: Job) -> ProgressCallback:

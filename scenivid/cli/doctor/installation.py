@@ -278,4 +278,4 @@ def _leftovers(folders: Sequence[Path]) -> tuple[bool, str]:
     if not leftovers:
         return True, "none older than a day"
     names = ", ".join(str(path) for path in leftovers[:5]) + (", …" if len(leftovers) > 5 else "")
-    return True, f"{len(leftovers)} left by killed runs, safe to delete: {names}"
+    return True, f"{len(leftovers)} left by stopped runs, safe to delete unless you resume them: {names}"

@@ -1,1 +1,1 @@
-"""What `--resume` stores and checks: the work folder, its journal, fingerprints and stage states."""
+"""What a run stores in order to resume: the work folder, its journal, fingerprints and stage states."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, lru_cache
 from pathlib import Path
@@ -15,7 +15,7 @@ from scenivid.engine.settings import StylizeSettings, field_values, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.errors import InputError, ScenividError
-from scenivid.machine.compiled_cache import file_sha256
+from scenivid.machine.compiled_cache import entry_name, file_sha256, model_cache
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import card_of
@@ -45,10 +45,16 @@ _IGNORED_SETTINGS = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
+_INPUT_SETTINGS = ("mask", "painted_film", "shots")
+"""Settings that hold results of `identify_input`."""
 _BLOCK_BYTES = 2**18
 _MAX_BLOCKS = 1024
 """Number of blocks that are read for a content digest. They cover all of a file of up to 256 MiB, and evenly
 spread samples of a larger one, so that a run starts within seconds."""
+_MAX_SEQUENCE_BYTES = 2**30
+"""Size above which a quick `content_digest` skips an image sequence, since an excerpt must start at once."""
+_CACHED_BYTES = 2**25
+"""Size from which a content digest is kept on disk, so that a repeated batch reads no source again."""
 _CHANGE_MESSAGES = {
     "network": "the style's weights have changed",
     "grade": "the style's colour grade or LUT has changed",
@@ -70,28 +76,34 @@ class Fingerprint:
     """The source's `stat_digest`."""
     settings: Mapping[str, Any]
     content: str = ""
-    """Digest of the source's bytes; empty unless `with_content` has added it."""
+    """Digest of the source's bytes; empty if they weren't read."""
     drawing: int = DRAWING_VERSION
     equivalents: Mapping[str, Sequence[Any]] = field(default_factory=dict)
-    """For some settings, other values that this output satisfies as well."""
+    """For some settings, other values that this output satisfies as well, or their former spelling."""
 
     @classmethod
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
-        stored = stored_settings(source, settings, weights)
-        if entries := [entry for entry in shot_entries(settings) if entry.has_effect]:
-            looks = digest_looks(source, settings, weights, entries)
-            shots = ([entry.time_text, entry.cut, look] for entry, look in zip(entries, looks, strict=True))
-            stored["shots"] = digest_json(sorted(shots))
-        return cls(_path_text(source), stat_digest(source), stored)
+        stored = _stored_with_shots(source, settings, weights, identify_input)
+        by_stat = _stored_with_shots(source, settings, weights, stat_digest)  # as up to release 2.0
+        equivalents = {name: [value] for name, value in by_stat.items() if value != stored[name]}
+        return cls(_path_text(source), stat_digest(source), stored, equivalents=equivalents)
 
-    def with_content(self, source: Path) -> Fingerprint:
-        """Add a digest of the source's bytes, which identifies it even if copying has changed its mtime.
+    def with_content(self, source: Path, quick: bool = False) -> Fingerprint:
+        """Add a digest of the source's bytes, which identifies it whatever its size and mtime say.
+
+        Args:
+            quick: don't read a large image sequence.
 
         Raises:
             OSError: the source can't be read.
         """
-        return replace(self, content=_content_digest(source.absolute(), self.state))
+        return replace(self, content=content_digest(source, quick))
+
+    @property
+    def reads_pipe(self) -> bool:
+        """Whether an input is a pipe, whose content can't be recognized."""
+        return "pipe" in (self.state, self.settings.get("painted_film"), self.settings.get("mask"))
 
     @property
     def flats(self) -> float | None:
@@ -108,7 +120,8 @@ class Fingerprint:
     def differences(self, current: Fingerprint, ignored: Iterable[str] = ()) -> list[str]:
         """Describe each change that affects the output. Renaming the source or the style doesn't."""
         changes = []
-        if self.state != current.state and not (self.content and self.content == current.content):
+        has_contents = self.content and current.content
+        if self.content != current.content if has_contents else self.state != current.state:
             same = self.source == current.source
             changes.append("the source has changed" if same else f"it was made from {self.source}")
         names = (self.settings.keys() | current.settings.keys()) - set(ignored)
@@ -120,6 +133,8 @@ class Fingerprint:
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
             if after in (before, *self.equivalents.get(name, ())) or _is_unused(name, self, current):
                 continue
+            if name in _INPUT_SETTINGS and before in current.equivalents.get(name, ()):
+                continue
             if name == "network" and " " in str(after):  # it has no weights file
                 changes.append("the model, its version or its card has changed")
             else:
@@ -127,17 +142,48 @@ class Fingerprint:
         return changes
 
 
-def stored_settings(source: Path, settings: StylizeSettings, weights: str | None) -> dict[str, Any]:
+def content_digest(path: Path, quick: bool = False) -> str:
+    """Hash the bytes of a file or an image sequence; empty for a pipe, and with `quick` for a large sequence.
+
+    Raises:
+        OSError: it can't be read.
+    """
+    if is_pipe(path) or not (path.exists() or is_pattern(path)):
+        return ""
+    path = path.absolute()
+    files = (path,) if path.is_file() else tuple(map(Path, _sequence_files(path)))
+    stats = [file.stat() for file in files]
+    size = sum(stat.st_size for stat in stats)
+    if quick and not path.is_file() and size > _MAX_SEQUENCE_BYTES:
+        return ""
+    # Unlike the mtime, no program can set the inode and the ctime.
+    stamps = [(stat.st_size, stat.st_mtime_ns, stat.st_ino, stat.st_ctime_ns) for stat in stats]
+    return _cached_digest(path, files, entry_name("content", files, stamps), size >= _CACHED_BYTES)
+
+
+def identify_input(path: Path) -> str:
+    """Identify a file or an image sequence by its content, and by its `stat_digest` if not all is read."""
+    state, content = stat_digest(path), content_digest(path, quick=True)
+    is_sampled = path.is_file() and path.stat().st_size > _MAX_BLOCKS * _BLOCK_BYTES
+    return f"{state} {content}" if is_sampled else content or state
+
+
+def stored_settings(
+    source: Path,
+    settings: StylizeSettings,
+    weights: str | None,
+    identify: Callable[[Path], str] = identify_input,
+) -> dict[str, Any]:
     """`Fingerprint.settings`, apart from the entries of `--shots`."""
     values = field_values(settings)
     del values["shots"]
-    values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
+    values["painted_film"] = settings.painted_film and identify(settings.painted_film)
     effects, grade = settings.effects, settings.look.grade
     values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
     values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
     values["sky_drift"] = effects.sky_drift  # its default follows the filmed clouds, unlike a given 1
     values["captions"] = "keep" if settings.captions == "keep" else None
-    values["mask"] = effects.mask and stat_digest(effects.mask)
+    values["mask"] = effects.mask and identify(effects.mask)
     inputs = filter(None, (source, settings.painted_film, effects.mask))
     if not any(path.is_dir() or is_pattern(path) for path in inputs):
         values["order"] = "auto"  # it has no effect, as for the videos of a batch
@@ -155,7 +201,11 @@ def digest_look(stored: Mapping[str, Any]) -> str:
 
 
 def digest_looks(
-    source: Path, settings: StylizeSettings, weights: str | None, entries: Iterable[ShotEntry]
+    source: Path,
+    settings: StylizeSettings,
+    weights: str | None,
+    entries: Iterable[ShotEntry],
+    identify: Callable[[Path], str] = identify_input,
 ) -> list[str]:
     """The same for the shot of each entry. `weights` are those of the run."""
     digest_weights = cache(weights_digest)
@@ -165,7 +215,8 @@ def digest_looks(
         with errors_at(entry.place):
             is_own = "style" in entry.options or shot.style != settings.style
             try:
-                stored = stored_settings(source, shot, digest_weights(shot.style) if is_own else weights)
+                shot_weights = digest_weights(shot.style) if is_own else weights
+                stored = stored_settings(source, shot, shot_weights, identify)
             except OSError as exc:
                 raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
         digests.append(digest_look(stored))
@@ -221,6 +272,17 @@ def stat_digest(path: Path) -> str:
         stat = entry.stat()
         digest.update(os.fsencode(f"{entry.name} {stat.st_size} {stat.st_mtime_ns}\n"))
     return digest.hexdigest()[:20]
+
+
+def _stored_with_shots(
+    source: Path, settings: StylizeSettings, weights: str | None, identify: Callable[[Path], str]
+) -> dict[str, Any]:
+    stored = stored_settings(source, settings, weights, identify)
+    if entries := [entry for entry in shot_entries(settings) if entry.has_effect]:
+        looks = digest_looks(source, settings, weights, entries, identify)
+        shots = ([entry.time_text, entry.cut, look] for entry, look in zip(entries, looks, strict=True))
+        stored["shots"] = digest_json(sorted(shots))
+    return stored
 
 
 def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
@@ -280,13 +342,19 @@ def _sequence_files(path: Path) -> list[os.DirEntry[str]]:
     return [frames[name] for name in sorted(match_pattern(path, list(frames)))]
 
 
-@lru_cache(maxsize=8)
-def _content_digest(path: Path, state: str) -> str:
-    """Hash the bytes of a file or an image sequence; empty for a pipe. `state` only keys the cache."""
-    if is_pipe(path) or not (path.exists() or is_pattern(path)):
-        return ""
+@lru_cache(maxsize=64)
+def _cached_digest(path: Path, files: tuple[Path, ...], key: str, is_large: bool) -> str:
+    if is_large and (stored := model_cache().read(key)):
+        return stored.decode()
+    digest = _hash_files(path, files)
+    if is_large:
+        model_cache().write(key, digest.encode())
+    return digest
+
+
+def _hash_files(path: Path, files: Iterable[Path]) -> str:
     digest = hashlib.sha256()
-    for item in [path] if path.is_file() else map(Path, _sequence_files(path)):
+    for item in files:
         size = item.stat().st_size
         digest.update(os.fsencode(f"{'' if item == path else item.name} {size}\n"))
         step = max(_BLOCK_BYTES, size // _MAX_BLOCKS)

@@ -1,8 +1,9 @@
-"""The journal in a work folder, which records the settings and the finished segments for `--resume`."""
+"""The journal in a work folder, which records the settings and the finished segments of a run."""
 
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
@@ -92,6 +93,13 @@ class Journal:
     """For a worker's part, the work folder of the whole output."""
     shots: list[ShotStart] | None = field(default_factory=list)
     """The shots so far, for `--update`; None unless each is known to begin a segment."""
+    resume: bool = False
+    """Whether the run began with `--resume`."""
+    overwrite: bool = False
+    """Whether it began with `--overwrite`."""
+    seconds: float = 0.0
+    """Wall-clock time that the finished segments took to render."""
+    _segment_start: float = field(default_factory=time.monotonic, compare=False, repr=False)
 
     @property
     def frames(self) -> int:
@@ -141,6 +149,7 @@ class Journal:
         if changes:
             raise _cannot_resume(*changes)
         self.resolved = dict(resolved)
+        self._segment_start = time.monotonic()  # downloading and loading the models isn't rendering
 
     def load_states(self) -> States:
         """Load the state of the stages at the boundary; raise `CheckpointError` if its file is damaged."""
@@ -156,6 +165,9 @@ class Journal:
             previous = self.frames
             self.save_boundary(boundary, states)
             self.segments.append(segment)
+            now = time.monotonic()
+            self.seconds += now - self._segment_start
+            self._segment_start = now
             self.write()
             if previous:  # only the latest states are ever needed
                 self._states_file(previous).unlink(missing_ok=True)
@@ -180,6 +192,9 @@ class Journal:
             "pieces": [vars(segment) for segment in self.segments],
             "at": None if self.boundary is None else asdict(self.boundary),
             "shots": None if self.shots is None else [start.as_json for start in self.shots],
+            "resume": self.resume,
+            "overwrite": self.overwrite,
+            "seconds": round(self.seconds, 3),
         }
         atomic.write_json(self.folder / JOURNAL_FILE, values)
 
@@ -210,7 +225,9 @@ def load_journal(folder: Path) -> Journal | None:
         segments = [Segment(**segment) for segment in values["pieces"]]
         boundary = Boundary(**values["at"]) if values["at"] else None
         shots = values.get("shots") and [ShotStart.from_json(start) for start in values["shots"]]
-        return Journal(folder, values["made"], segments, values["settled"], boundary, shots=shots)
+        journal = Journal(folder, values["made"], segments, values["settled"], boundary, shots=shots)
+        seconds = float(values["seconds"])
+        return replace(journal, resume=values["resume"], overwrite=values["overwrite"], seconds=seconds)
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as exc:
@@ -226,15 +243,20 @@ def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
     """
     if (journal := load_journal(folder)) is None:
         return None
-    applied_at_end = ["audio"]
-    if all(segment.sha256 for segment in journal.segments):  # unlike image files, they hold no metadata
-        applied_at_end.append("strip_location")
-    if changes := journal.fingerprint.differences(fingerprint, ignored=applied_at_end):
+    if changes := list_changes(journal, fingerprint):
         raise _cannot_resume(*changes)
     for segment in journal.segments:
         if segment.sha256:  # report damage now, not after the rest has been stylized
             read_index(folder, segment)
     return replace(journal, fingerprint=fingerprint)
+
+
+def list_changes(journal: Journal, fingerprint: Fingerprint) -> list[str]:
+    """Describe each change of the source or the settings that prevents a stopped run from continuing."""
+    applied_at_end = ["audio"]
+    if all(segment.sha256 for segment in journal.segments):  # unlike image files, they hold no metadata
+        applied_at_end.append("strip_location")
+    return journal.fingerprint.differences(fingerprint, ignored=applied_at_end)
 
 
 def _cannot_resume(*reasons: str) -> ConfigError:

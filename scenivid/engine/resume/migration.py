@@ -79,7 +79,8 @@ def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
         resolved.setdefault("order", UNSIGNED)
     if resolved.get("order") in _FORMER_ORDERS:  # release 1.10 has continued such a run
         resolved["order"] = _FORMER_ORDERS[resolved["order"]]
-    return {**values, "made": fingerprint, "settled": resolved}
+    unrecorded = {"resume": True, "overwrite": False, "seconds": 0}  # only `--resume` continued such a run
+    return {**unrecorded, **values, "made": fingerprint, "settled": resolved}
 
 
 def migrate_fingerprint(values: Mapping[str, Any]) -> Fingerprint:

@@ -26,15 +26,17 @@ from scenivid.engine.resume.fingerprint import (
     Fingerprint,
     digest_json,
     file_digest,
+    identify_input,
     list_images,
     stat_digest,
 )
 from scenivid.engine.resume.journal import Boundary, ShotStart
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import OutputError, ScenividError
+from scenivid.errors import OutputError, ScenividError, join_names
 from scenivid.machine import atomic
 from scenivid.machine.paths import state_dir
 from scenivid.options import LOOK_OPTIONS, OPTIONS
+from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_numbered
 
 _PENDING_FILE = "record.json"
@@ -43,7 +45,8 @@ _MIN_BLOCK_BYTES = 1024
 """A file is hashed in blocks, so that it is still recognized after some have changed."""
 _READ_BYTES = 2**20
 _MAX_HASHED_SOURCE = 2**26
-"""Bytes above which a source is identified by its size and mtime, since an excerpt must start at once."""
+"""Bytes above which a source is identified by its mtime and samples, since an excerpt must start at once."""
+_NAMED_FRAMES = 20
 _KEPT_S = 365 * 86400
 _log = logging.getLogger(__name__)
 
@@ -99,7 +102,7 @@ def find_earlier(
         target: the path to write, as `check_output` returns it.
 
     Raises:
-        OutputError: scenivid hasn't written it, and `--overwrite` isn't set.
+        OutputError: scenivid hasn't written it or it has retouched frames, and `--overwrite` isn't set.
     """
     if not settings.update:
         return None
@@ -110,6 +113,11 @@ def find_earlier(
         run = _describe_run(source, output, fingerprint)
         if (stored := _load_same_run(target, blocks, run) or _load(blocks)) is not None:
             obstacle = _find_change(stored, run)
+        elif not settings.overwrite and (retouched := _find_retouched(target, blocks)):
+            raise OutputError(
+                f"{output} can't be updated, because that would replace retouched images"
+                f" ({join_names(retouched, _NAMED_FRAMES)}): move them away, or pass --overwrite"
+            )
         elif _is_changed_output(target, blocks):
             obstacle = "the output has changed"
         elif settings.overwrite:
@@ -170,10 +178,11 @@ def _describe_run(source: Path, output: Path, fingerprint: Fingerprint) -> dict[
     is_small = source.is_file() and source.stat().st_size <= _MAX_HASHED_SOURCE
     is_hashed = is_small and stat_digest(source) == fingerprint.state  # it may have changed during the run
     whole_file = OPTIONS.keys() - {*LOOK_OPTIONS, "audio"}
+    identity = file_digest(source) if is_hashed else digest_json([fingerprint.state, identify_input(source)])
     versions = [one.version for one in metadata.distributions(name="scenivid")]  # a mere checkout has none
     return {
         "version": [*versions[:1], DRAWING_VERSION, av.__version__],
-        "source": file_digest(source) if is_hashed else digest_json(fingerprint.state),
+        "source": identity,
         "format": digest_json(output.name if is_numbered(output) else output.suffix.lower()),
         "options": {name: digest_json(fingerprint.settings.get(name)) for name in whole_file},
     }
@@ -196,6 +205,17 @@ def _load_same_run(target: Path, blocks: Mapping[str, str], run: Mapping[str, An
     written = stored.get("blocks")
     is_intact = target.is_dir() and isinstance(written, dict) and written.items() <= blocks.items()
     return stored if is_intact and not _find_change(stored, run) else None
+
+
+def _find_retouched(target: Path, blocks: Mapping[str, str]) -> list[str]:
+    """The names of the frames, or of the single image, that differ from what scenivid wrote at this path."""
+    written = (_load(_path_key(target)) or {}).get("blocks")
+    if not isinstance(written, dict):
+        return []
+    if target.is_file():
+        return [target.name] if target.suffix.lower() in STILL_SUFFIXES and blocks != written else []
+    keys = {entry.name: digest_json(entry.name) for entry in list_images(target)}
+    return sorted(name for name, key in keys.items() if key in written and written[key] != blocks.get(key))
 
 
 def _is_changed_output(target: Path, blocks: Mapping[str, str]) -> bool:

@@ -141,12 +141,6 @@ def test_an_image_sequence_is_resumed_too(clip: Path, settings: StylizeSettings)
     assert all((parts / name).read_bytes() == (whole / name).read_bytes() for name in names)
 
 
-def test_without_resume_a_stop_leaves_nothing(clip: Path) -> None:
-    before = sorted(clip.parent.iterdir())
-    stop(clip, clip.with_name("out.mp4"), replace(PLAIN, resume=False), 17)
-    assert sorted(clip.parent.iterdir()) == before
-
-
 def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
     output, resuming = clip.with_name("out.mp4"), replace(settings, resume=True)
     stop(clip, output, resuming, 12)

@@ -1,4 +1,4 @@
-"""A stopped run is deleted only on request, and only by a run that has something to put in its place."""
+"""A run that began with `--resume` is deleted only on request, and only when its replacement is complete."""
 
 import json
 import shutil
@@ -108,7 +108,7 @@ def test_overwrite_begins_again_and_leaves_only_the_output(source, output):
     [
         ({"style": "aozorra"}, ConfigError),
         ({"start": 99}, ScenividError),
-        ({"progress": _stop_at(4)}, Stop),
+        ({"progress": _stop_at(2)}, Stop),
     ],
 )
 def test_a_replacement_that_fails_leaves_the_stopped_run(source, output, options, error):

@@ -181,6 +181,37 @@ def test_other_images_in_a_folder_are_kept_and_prevent_no_update(video):
     assert (output / "poster.png").read_bytes() == b"painted"
 
 
+@pytest.mark.parametrize(("name", "count"), [("out", 1), ("out/%06d.png", 12)])
+def test_retouched_frames_are_replaced_only_with_overwrite(video, name, count):
+    output, settings = video.parent / name, replace(CEL, end="12f")
+    stylize(video, output, settings)
+    frames = sorted((video.parent / "out").iterdir())[-count:]
+    for frame in frames:
+        frame.write_bytes(b"painted")
+    names = ", ".join(frame.name for frame in frames)
+    with pytest.raises(OutputError, match=rf"retouched images \({names}\).*overwrite"):
+        stylize(video, output, settings, exposure=1, update=True)
+    assert {frame.read_bytes() for frame in frames} == {b"painted"}
+    stylize(video, output, settings, update=True, overwrite=True)
+    assert b"painted" not in {frame.read_bytes() for frame in frames}
+
+
+def test_a_deleted_frame_is_rendered_again(video):
+    output = stylize(video, video.with_name("out"), CEL, end="4f").output
+    (output / "000002.png").unlink()
+    stylize(video, output, CEL, end="4f", update=True)
+    assert (output / "000002.png").exists()
+
+
+def test_a_retouched_image_is_not_replaced(video):
+    frames = stylize(video, video.with_name("frames"), style="none", end="1f").output
+    output = stylize(frames / "000001.png", video.with_name("out.tif"), CEL).output
+    output.write_bytes(retouched := output.read_bytes()[:-1] + b"!")
+    with pytest.raises(OutputError, match=r"retouched images \(out.tif\)"):
+        stylize(frames / "000001.png", output, CEL, update=True)
+    assert output.read_bytes() == retouched
+
+
 def test_nor_is_a_file_that_appears_during_the_update(video, output):
     def replace_output(done, expected):
         if done == FRAMES:
@@ -199,8 +230,9 @@ def test_a_failed_update_leaves_the_output_and_its_record(video, output):
     before = output.read_bytes()
     with pytest.raises(Stop):
         stylize(video, output, BRIGHTER, fail, update=True)
-    assert output.read_bytes() == before and not list(output.parent.glob(".*"))
-    assert stylize(video, output, BRIGHTER, update=True).frames_copied == UNCHANGED
+    assert output.read_bytes() == before
+    assert stylize(video, output, BRIGHTER, update=True).frames_copied == sum(LENGTHS[3:])
+    check_fresh(video, output, BRIGHTER)
 
 
 def test_the_record_names_no_file(video, tmp_path):
