@@ -14,6 +14,7 @@ import scenivid
 from scenivid.cli import main
 from scenivid.stages.shots import SegmentLengths
 from scenivid.video.writing.location import reveals_location
+from scenivid.video.writing.privacy.guard import Guard, Privacy
 
 LATITUDE = "48.8577"
 POSITION = f"+{LATITUDE}+002.2950+035.000/"
@@ -193,6 +194,11 @@ def test_a_stylized_result_keeps_telemetry_on_request(tmp_path, kind):
     assert _warns(_stylize(source, output, saturation=0.5, strip_location=False))
     with av.open(str(output)) as file:
         assert len(file.streams) == 2
+
+
+def test_the_date_stays_when_other_tags_form_a_position():
+    tags = {"creation_time": "2026-05-01T12:30:15.123456Z", "A": LATITUDE, "B": "2.2950"}
+    assert Guard(Privacy()).filter_tags(tags).keys() == {"creation_time"}
 
 
 def test_closed_captions_are_read_too(tmp_path):

@@ -14,6 +14,13 @@ F/2.8, SS 320, ISO 100, GPS (8.5, 47.3, 19), D 24.1m
 2026/05/01 12:30:15,48.857700,2.295000,35
 12:30:15 48,8577 2,2950 54 km/h
 48.858, 2.294
+Y 48.858 X 2.294
+Pos: 48.86, 2.29
+48.9N 2.3E
+N48.857700
+48° 51' 27" N
+lat_e7 488577000
+3.14159, 101.68685
 48.8577 2.2950 km/h: 35
 48,8577 2,2950,35m
 $48.8577,2.2950
@@ -64,7 +71,10 @@ ORDINARY = r"""
 It costs 12.50, or 13.75 with tax.
 Between 1,250 and 2,500, or 1,234,567.89 at most.
 1.000, 2.000, 3.000 Leute
-Pi is 3.14159. Yes, 3.14159!
+Pi is 3.14159, and e is 2.71828.
+The factor is 1.0472. Yes, 1.0472!
+Order 123456, 654321
+The GPS (2019 model) broke. In 3D 5 minutes, in 2D 10 minutes.
 He ran 9.5812 seconds, she 10.4923 seconds.
 Laps: 1:23.456, 1:22.987
 12.345s, 12.567s
@@ -100,6 +110,10 @@ def test_ordinary_numbers_are_no_position_alone_or_together():
     lines = ORDINARY.strip().splitlines()
     assert [line for line in lines if reads_as_position(line)] == []
     assert not reads_as_position("\nAnd then:\n".join(lines))
+
+
+def test_the_numbers_of_a_receiver_may_be_far_apart():
+    assert reads_as_position("48.857712" + " and so on" * 100 + " 2.295034")
 
 
 def test_no_wording_hides_two_precise_numbers():

@@ -8,6 +8,7 @@ Coarser numbers count only in a notation that marks them as coordinates.
 from __future__ import annotations
 
 import html
+import math
 import re
 import unicodedata
 from itertools import pairwise
@@ -15,6 +16,10 @@ from urllib.parse import unquote
 
 _MAX_DISTANCE = 200
 """Characters between the two numbers of a position, which is enough for a few cues of dialogue."""
+_RECEIVER_DECIMALS = re.compile(r"[.,]\d{6}")
+"""GPS receivers write this many and people hardly do, so such numbers form a pair at any distance."""
+_CONSTANTS = tuple(str(number) for number in (math.pi, math.e, math.sqrt(2), (1 + math.sqrt(5)) / 2))
+"""The precise numbers that people recite."""
 
 
 def _any_of(*patterns: str) -> re.Pattern[str]:
@@ -44,10 +49,10 @@ _STYLING = _any_of(
 """The override tags and drawings of ASS subtitles, whose numbers are pixels."""
 _MARKUP = re.compile(r"</?[a-z][^<>]{0,200}>|\{[^{}]{0,200}\}", re.IGNORECASE)
 
-_DEGREES = r"(?:[°*度]|d(?:eg(?:rees?)?)?|grad)"
+_DEGREES = r"(?:[°*度]|deg(?:rees?)?|(?-i:d)|grad)"
 _MINUTES = r"(?:['′’‘分]|m(?:in(?:utes?)?)?\b|m(?=\d))"
 _SEXAGESIMAL = r"[0-5]?\d(?:[.,]\d{1,9})?"
-_PRECISE_DECIMAL = rf"{_START}(?:\d{{1,8}}\.|\d{{1,3}}[,٫])(?!0+\b)\d{{4,}}+(?!\.\d)"
+_PRECISE_DECIMAL = rf"{_START}(?:\d{{1,8}}\.|\d{{1,3}}[,٫·])(?!0+\b)\d{{4,}}+(?!\.\d)"
 _PRECISE = _any_of(
     _PRECISE_DECIMAL,
     rf"{_START}\d{{1,3}}[.,]\d{{3}} ?°",
@@ -59,6 +64,7 @@ _PRECISE = _any_of(
 
 _ANGLE = (
     rf"{_START}(?:\d{{1,5}}[.,]\d{{2,}}+|\d{{4,10}}|\d{{1,3}}(?:[.,]\d)?(?= ?(?:°|度|deg))"
+    r"|\d{1,3}\.\d(?=(?-i:[NSEW]))"
     rf"|\d{{1,3}}(?=[ :;,-]\d\d?[ :;,.-]\d))(?: ?{_DEGREES})?(?:\W{{1,3}}{_SEXAGESIMAL}){{0,2}}"
 )
 """A number that is too detailed for a count, with any minutes and seconds."""
@@ -82,15 +88,19 @@ _NOTATION = _any_of(
             rf"{first}\W{{0,3}}{_ANGLE}{_GAP}{second}\W{{0,3}}{_ANGLE}",
         )
     ),
-    rf"(?:{_LABELS})[\"']? ?[:=(>][\s\"'(]{{0,3}}[NSEW+-]?\W{{0,2}}\d",
-    rf"(?:{_LABELS})\W{{0,4}}[NSEW]?(?:\d{{1,5}}[.,]\d\d|\d{{1,3}} ?°|\d{{6}})",
+    rf"(?:{_LABELS})[\"']? ?[:=>][\s\"'(]{{0,3}}[NSEW+-]?\W{{0,2}}\d",
+    rf"(?:{_LABELS})(?:_?e\d)?\W{{0,4}}[NSEW]?(?:\d{{1,5}}[.,]\d\d|\d{{1,3}} ?°|\d{{6}})",
+    rf"(?:{_LABELS}|\bpos(?:ition)?|\bhome)\W{{1,4}}\d{{1,3}}\.\d+[\s,;/+-]{{1,4}}\d{{1,3}}\.\d",
+    # Half of a position, whose other half may be far away.
+    rf"(?-i:\b[NSEW]):? ?\d{{1,5}}[.,]\d{{4}}|{_PRECISE_DECIMAL} ?°? ?(?-i:[NSEW])\b",
+    rf"\d ?° ?{_SEXAGESIMAL} ?['′’](?: ?{_SEXAGESIMAL}\W{{1,2}})? ?(?-i:[NSEW])\b",
     # Three decimals suffice if nothing but signs lies between the numbers.
-    rf"{_START}{_THREE_DECIMALS}(?-i:[\s,;/|NSEW+-]{{1,5}}){_THREE_DECIMALS}(?!\.\d)",
+    rf"{_START}{_THREE_DECIMALS}(?-i:[\s,;/|:=NSEWXY+-]{{1,5}}){_THREE_DECIMALS}(?!\.\d)",
     rf"{_START}\d{{1,3}}[.,]\d\d ?°[\s,;/+-]{{1,4}}\d{{1,3}}[.,]\d\d ?°",
     r"[+-]\d{2,6}(?:\.\d+[+-]\d{3,7}\.\d|[+-]\d{3,7}(?:[+-]\d+)?/(?!\d))",  # ISO 6709
     r"(?:G[PNLAB]|BD)(?:RMC|GGA|GLL|GNS),",  # NMEA 0183
     # Projected metres, as in UTM, or degrees that are scaled to integers.
-    rf"{_START}{_LONG_INTEGER}(?:\.\d+)?[\s,;/|:=mNSEWXY+-]{{1,8}}{_LONG_INTEGER}",
+    rf"{_START}(?!\d{{6}}\D+\d{{6}}\b){_LONG_INTEGER}(?:\.\d+)?[\s,;/|:=mNSEWXY+-]{{1,8}}{_LONG_INTEGER}",
     r"\b\d\d? ?[C-X] \d{6,7}\D{1,5}\d{7}\b",  # UTM
     r"\b\d\d?(?-i:[C-X] ?[A-Z]{2}) ?\d{3,5} ?\d{3,5}\b",  # MGRS
     r"\b(?-i:[HNOST][A-Z]) ?\d{5} ?\d{5}\b",  # the British national grid
@@ -98,7 +108,7 @@ _NOTATION = _any_of(
     r"\b(?-i:[A-R]{2}\d\d[a-x]{2})\b",  # a Maidenhead locator
     r"\bgeo:[+-]?\d|\bgeohash\W{1,3}\w|(?<![:/])///\w+\.\w+\.\w+",
     # A short link hides its numbers.
-    r"\bmaps?\.\w+\.\w|\w\.[a-z]{2,3}/maps?\b|\b(?:openstreetmap|osm|waze|w3w|what3words|amap|mapy)\.\w+/",
+    r"\bmaps?\.\w+\.[\w.]+/|\w\.[a-z]{2,3}/maps?\b|\b(?:openstreetmap|osm|waze|w3w|what3words|amap|mapy)\.\w+/",
 )
 
 
@@ -128,8 +138,16 @@ def _has_position(text: str) -> bool:
 
 
 def _has_pair(number: re.Pattern[str], text: str) -> bool:
-    """Whether two different numbers of this kind are close together."""
+    """Whether two different numbers of this kind may belong together."""
+    found = [match for match in number.finditer(text) if not _is_constant(match[0])]
+    if len({match[0] for match in found if _RECEIVER_DECIMALS.search(match[0])}) > 1:
+        return True
     return any(
         first[0] != second[0] and second.start() - first.end() <= _MAX_DISTANCE
-        for first, second in pairwise(number.finditer(text))
+        for first, second in pairwise(found)
     )
+
+
+def _is_constant(number: str) -> bool:
+    """With only four decimals, it is as likely to be a place."""
+    return len(number) > len("3.1415") and any(digits.startswith(number) for digits in _CONSTANTS)

@@ -45,7 +45,8 @@ _LOCATION_NAME = re.compile(
     re.IGNORECASE,
 )
 """Names of tags: QuickTime's and Android's `location`, Matroska's RECORDING_LOCATION, ExifTool's GPS*."""
-_DETAILED_NUMBER = re.compile(r"\d[.,]\d\d|\d{5}|\d ?°")
+_DETAILED_NUMBER = re.compile(r"(?<!\d\d:\d)\d[.,]\d\d|(?<![.\d])\d{5}|\d ?°")
+"""What may be half of a position, unlike the fraction of a second in a time."""
 
 _FONT_SIGNATURES = (b"\0\1\0\0", b"OTTO", b"true\0", b"ttcf", b"wOFF", b"wOF2")
 _FONTS_AND_TEXTS = (".ttf", ".otf", ".ttc", ".woff", ".woff2", ".txt", ".md", ".nfo", ".srt", ".vtt")
