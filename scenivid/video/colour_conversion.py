@@ -95,11 +95,17 @@ class ColourConversion:
         self._residuals.extend(zip(clip.pts, residuals, strict=True))
         return mapped
 
-    def after(self, clip: Clip | StoredClip) -> Clip | StoredClip:
-        """Restore HDR to stylized frames for `--hdr keep`. They come in source order; some may be missing."""
+    def after(self, clip: Clip | StoredClip, has_drawn_faces: bool = False) -> Clip | StoredClip:
+        """Restore HDR to stylized frames for `--hdr keep`. They come in source order; some may be missing.
+
+        With `has_drawn_faces`, no detail is restored, since that would show the filmed faces.
+        """
         if not self._restores_hdr or isinstance(clip, StoredClip):
             return clip
-        return restore_hdr(clip, [self._pop_residual(time) for time in clip.pts], self._source)
+        residuals = [self._pop_residual(time) for time in clip.pts]
+        if has_drawn_faces:
+            residuals = [one.without_detail() for one in residuals]
+        return restore_hdr(clip, residuals, self._source)
 
     def forget(self, clip: Clip | StoredClip) -> None:
         """Drop the data that was kept to restore HDR to these frames, which won't be written."""

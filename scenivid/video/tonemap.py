@@ -81,6 +81,14 @@ class HdrResidual:
     saturation: npt.NDArray[np.uint16]
     """The fraction of each pixel's distance from grey that remains, scaled to 65535, [H, W]."""
 
+    def without_detail(self) -> HdrResidual:
+        """Keep only the saturation of wide areas, so that no shape of the source shows in a drawing."""
+        least_change = _local_max(self.saturation / np.float32(65535))
+        size = self.saturation.shape[::-1]
+        return HdrResidual(
+            self.gain, _quantize(cv2.resize(least_change, size, interpolation=cv2.INTER_LINEAR))
+        )
+
 
 def tonemap(clip: Clip, info: VideoInfo) -> Clip:
     """Turn an HDR clip into SDR.
@@ -137,7 +145,7 @@ def tonemap_reversibly(clip: Clip, info: VideoInfo) -> tuple[Clip, list[HdrResid
         linear, ratio = _sdr_light(frame, info.color)
         linear, saturation = _compress_gamut(_apply_matrix(matrix, linear))
         frames.append(_quantize(_power(linear, 1 / _SDR_GAMMA)))
-        residuals.append(HdrResidual(_local_max_gain(1 / ratio), _quantize(saturation)))
+        residuals.append(HdrResidual(_local_max(1 / ratio), _quantize(saturation)))
     opacity = None if clip.opacity is None else convert_depth(clip.opacity, np.uint16)
     return Clip(np.stack(frames), clip.pts, clip.durations, opacity), residuals
 
@@ -301,14 +309,14 @@ def _compress_gamut(linear: Array) -> tuple[Array, Array]:
     return (luma + (linear - luma) * saturation).clip(0, 1), saturation
 
 
-def _local_max_gain(gain: Array) -> npt.NDArray[np.float32]:
-    """Return the largest gain near each 16 × 16 block; upscaled, it is never below a pixel's own gain."""
-    height, width = gain.shape
+def _local_max(plane: Array) -> npt.NDArray[np.float32]:
+    """Return the largest value near each 16 × 16 block; upscaled, it is never below a pixel's own value."""
+    height, width = plane.shape
     rows, columns = -(-height // _CELL), -(-width // _CELL)
-    padded = np.pad(gain, ((0, rows * _CELL - height), (0, columns * _CELL - width)), "edge")
+    padded = np.pad(plane, ((0, rows * _CELL - height), (0, columns * _CELL - width)), "edge")
     cells = padded.reshape(rows, _CELL, columns, _CELL).max(axis=(1, 3)).astype(np.float32)
-    local_gain = cv2.dilate(cells, np.ones((5, 5), np.uint8))
-    smooth: Array = cv2.blur(local_gain, (3, 3), borderType=cv2.BORDER_REPLICATE)
+    nearby = cv2.dilate(cells, np.ones((5, 5), np.uint8))
+    smooth: Array = cv2.blur(nearby, (3, 3), borderType=cv2.BORDER_REPLICATE)
     return smooth
 
 

@@ -51,6 +51,20 @@ def test_an_unstylized_frame_is_restored_to_hdr(tmp_path: Path, maker) -> None: 
     assert float(codes.mean()) < 0.5 and float(codes.quantile(0.99)) < 3
 
 
+@pytest.mark.parametrize("has_drawn_faces", [False, True])
+def test_filmed_highlights_do_not_show_in_a_drawn_face(tmp_path: Path, has_drawn_faces: bool) -> None:
+    info = probe(make_clips.hlg(tmp_path / "in.mp4").path)
+    filmed = np.full((1, 3, 64, 64), 30000, np.uint16)
+    filmed[0, 0, 20:40, 28:36] = 62000  # a nose in red light
+    conversion = ColourConversion(info, "keep")
+    mapped = conversion.before(Clip(filmed, (info.start,)))
+    drawn = np.empty_like(filmed)
+    drawn[0] = np.reshape([44000, 34000, 28000], (3, 1, 1))
+    result = conversion.after(Clip(drawn, mapped.pts), has_drawn_faces)
+    assert isinstance(result, Clip)
+    assert (np.ptp(result.array[0], (1, 2)).max() < 64) == has_drawn_faces
+
+
 def test_stylized_white_does_not_glow(tmp_path: Path) -> None:
     """Where the source has no highlight, nothing becomes brighter than paper."""
     info = probe(make_clips.hdr10(tmp_path / "in.mp4").path)
