@@ -34,7 +34,7 @@ from scenivid.video.open import probe
 
 FORMER_DEFAULTS = (SCENE_STYLE, PLAIN_STYLE)
 """The styles after which earlier releases named the output of a run without a style."""
-_UNCHANGED_SINCE = {"flats": 14, "faces": 14, "only": 7, "onnx": 6, "sky": 13, "textures": 3}
+_UNCHANGED_SINCE = {"flats": 14, "faces": 15, "only": 7, "onnx": 6, "sky": 13, "textures": 3}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
