@@ -70,6 +70,10 @@ class Chain:
         return {stage.name: stage for stage in reversed(self.stages)}
 
     @property
+    def draws_faces(self) -> bool:
+        return "persons" in self.stages_by_name
+
+    @property
     def boundary_scan(self) -> Chain:
         """A chain that finds the same shots and segments, but stylizes nothing."""
         return replace(self, stages=self.scan_stages, delay=None)

@@ -44,6 +44,8 @@ class Matte:
     """Captions and logos, which no measurement may count; below 0.5 if doubtful. None if none is known."""
     scene: SceneMap | None = None
     """What has corrected these masks. None without the scene model, and until a shot has a subject."""
+    has_inset: bool = False
+    """Whether a picture has just appeared on a plain area, such as a coloured margin. Only with `faces`."""
 
     @property
     def animals(self) -> Plane:

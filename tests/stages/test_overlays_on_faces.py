@@ -11,13 +11,16 @@ import pytest
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
+from scenivid.perception.people_parser import MOUTH
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.bars import Letterboxed, clip_luma, restore_bars
 from scenivid.stages.frame import Frame
+from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.overlays.late import KeepLateCaptions
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.shots import ShotTracker
@@ -184,6 +187,19 @@ def test_bars_with_captions_are_copied(seed):
     image = compress(letterbox(np.random.default_rng(seed), [0, 255][seed % 2], True))
     ((result,), _) = render_bars([image])
     assert np.array_equal(result[:90], image[:90]) and np.array_equal(result[310:], image[310:])
+
+
+@pytest.mark.parametrize("colour", [BLACK, BLUE, TAN])
+def test_a_picture_that_appears_in_a_margin_of_any_colour_is_noticed_at_once(colour):
+    def parser(rgb):
+        return np.zeros((MOUTH + 1, len(rgb) // 2, rgb.shape[1] // 2), np.float32)
+
+    stage, empty = EstimateMatte((SIDE, SIDE), parser=parser, marks_faces=True), np.full_like(DRAWN, colour)
+    occupied, _ = paste(empty, draw_inset(np.random.default_rng(0), 48), 20, 20)
+    still = PlaneMotion(np.zeros((SIDE, SIDE, 2), np.float32), np.ones((SIDE, SIDE), np.float32))
+    images = empty, empty, occupied, occupied
+    mattes = [stage.step(as_clip(image), not number, still) for number, image in enumerate(images)]
+    assert [matte.has_inset for matte in mattes] == [False, False, True, False]
 
 
 class Detector:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+import cv2
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.reduced_rgb import read_rgb
@@ -26,6 +28,11 @@ _FACES_WEIGHT = 0.3
 _PRESENT = 0.5
 _LEAST_SUBJECTS = 0.005
 """The share of the frame that the parser's subjects must cover for the scene model to run."""
+_PLAIN = 1.5 / 255
+"""The most by which a margin varies between adjacent pixels."""
+_COVERED = 12 / 255
+"""The least by which an inset differs from it."""
+_SMALLEST_INSET = square_kernel(3)
 
 
 @dataclass(frozen=True, eq=False)
@@ -95,7 +102,7 @@ class EstimateMatte(Stage):
     ) -> Matte:
         """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
         image = read_rgb(source, self._matte_size)
-        seen = None
+        seen, has_inset = None, False
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
             seen = self._observe(source, None, with_mirror_image=True)
@@ -103,6 +110,7 @@ class EstimateMatte(Stage):
             self._state = replace(track, faces=seen.faces if self._marks_faces else None, scene=seen.scene)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
+            has_inset = self._marks_faces and _has_new_inset(self._state.image, track)
             # A dissolve changes too little in each frame for the flow to fail.
             replaced = handover.content if handover else 0.0
             if replaced:
@@ -119,7 +127,7 @@ class EstimateMatte(Stage):
                 self._state = update(track, seen.planes, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
-        return replace(self._state.matte, observed_faces=seen.faces if seen else None)
+        return replace(self._state.matte, observed_faces=seen.faces if seen else None, has_inset=has_inset)
 
     def _hold(self, ages: bool) -> Matte:
         """Repeat the matte of the last drawing. It ages with `--twos`, which holds fast motion too."""
@@ -155,3 +163,10 @@ class EstimateMatte(Stage):
 
     def _read_small(self, source: Clip | StoredClip) -> Plane:
         return read_rgb(source, map_size(self._matte_size))
+
+
+def _has_new_inset(before: Plane, track: MatteTrack) -> bool:
+    """Whether something that the flow can't explain covers a plain part of the previous RGB image."""
+    was_plain = cv.morphologyEx(before.mean(0), cv2.MORPH_GRADIENT, square_kernel(1)) < _PLAIN
+    is_new = was_plain & (np.abs(track.image - before).max(0) > _COVERED) & (track.stale > _PRESENT)
+    return bool(cv.erode(is_new.view(np.uint8), _SMALLEST_INSET, borderValue=0).any())

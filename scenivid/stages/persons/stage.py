@@ -113,13 +113,12 @@ class FollowPersons(Stage):
             motion = None
         pts = part.source.pts[index]
         matte = part.mattes[index] if part.mattes else None
-        handover, own_overlays = part.handovers[index], part.overlays[index] if part.overlays else None
-        has_inset = handover.opens_bar or bool(own_overlays and own_overlays.has_new_face)
+        has_inset = _has_inset(part, index)
         if before.people.is_idle(matte) and not has_inset:
             self._cast = Cast(before.people.advance_clock(float(pts)))
             return self._cast, None, None
         canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
-        overlays = matte.overlays if matte else None
+        handover, overlays = part.handovers[index], matte.overlays if matte else None
         people = self.tracker.track(
             before.people, canvas, float(pts), motion, matte, handover, overlays, None, has_inset
         )
@@ -157,3 +156,10 @@ class FollowPersons(Stage):
         if person.unseen_s and person.number in before.choices:
             return before.choices[person.number]
         return self.choose(pts, person, everybody) if self.choose else CharacterChoices()
+
+
+def _has_inset(part: Part, index: int) -> bool:
+    """Whether a picture has appeared in a frame: in a bar, on another plain area, or as an overlay."""
+    overlays = part.overlays[index] if part.overlays else None
+    is_on_plain_area = bool(part.mattes) and part.mattes[index].has_inset
+    return part.handovers[index].opens_bar or is_on_plain_area or bool(overlays and overlays.has_new_face)
