@@ -174,6 +174,28 @@ def test_all_readers_and_commands_find_the_same_frame(clip, tmp_path, time):
     assert entry.find_frame(FrameClock(clip)) == 7
 
 
+@pytest.mark.parametrize(
+    ("name", "output", "options"),
+    [
+        ("23.976.mp4", "still.png", ("--start", "0.292")),
+        ("variable.mkv", "still.jpg", ("--start", "7f", "--workers", 2)),
+        ("sequence", "still.tif", ("--start", "0.27")),
+    ],
+)
+def test_an_image_gets_the_frame_at_the_start(tmp_path, name, output, options):
+    assert (
+        run("stylize", write_numbered(tmp_path / name), tmp_path / output, "--style", "none", *options) == 0
+    )
+    assert numbers(tmp_path / output) == [7]
+
+
+def test_a_start_does_not_shorten_an_animation_or_a_sequence(clip, tmp_path):
+    for output in "out.webp", "out/%03d.png":
+        assert scenivid.stylize(clip, tmp_path / output, style="none", start="37f").frames == 3
+    with pytest.raises(scenivid.InputError, match="the last one is 39f"):
+        scenivid.stylize(clip, tmp_path / "late.png", style="none", start=9)
+
+
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
 def test_a_pipe_takes_rounded_times(tmp_path):
     content = write_numbered(tmp_path / "29.97.mkv").read_bytes()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import logging
-import math
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -140,8 +139,7 @@ def _keyframe_hint(report: Report) -> str:
     uncertain = keyframes.least_certain if (keyframes := report.keyframes) else None
     if uncertain is None:
         return ""
-    at = math.floor(uncertain.time * 1000 + 1e-6) / 1000  # rounding up would select the next frame
-    command = f"scenivid frame INPUT --at {at:.3f} frame.png"
+    command = f"scenivid frame INPUT --at {uncertain.time:.3f} frame.png"
     return f"; least certain at frame {uncertain.frame}: to paint it, export it with `{command}`"
 
 

@@ -17,6 +17,8 @@ from scenivid.video.transparency import is_transparent
 from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.writer import is_standard_output, supported_options
 
+_ALPHA_CODECS = {".mov": "prores", ".mkv": "ffv1"}
+
 
 def keep_transparency(
     source: Path, output: Path, settings: StylizeSettings, is_painted: bool = False
@@ -44,6 +46,13 @@ def keep_transparency(
     return output, replace(settings, codec=codec)
 
 
+def choose_codec(output: Path, settings: StylizeSettings) -> str | None:
+    """The codec of `settings`, or else one with alpha if the output's default lacks that for a cut-out."""
+    if settings.codec is None and settings.outside == "transparent":
+        return _ALPHA_CODECS.get(output.suffix.lower())
+    return settings.codec
+
+
 def check_alpha_kept(output: Path, settings: StylizeSettings, writer_notes: Iterable[str]) -> None:
     """Raise `ConfigError` if `--outside transparent` has nothing to cut out, or the writer would drop it."""
     if settings.outside != "transparent":
@@ -52,7 +61,7 @@ def check_alpha_kept(output: Path, settings: StylizeSettings, writer_notes: Iter
         raise ConfigError("--outside transparent needs a part to cut out: pass --only or --mask")
     if any(Note.TRANSPARENCY_LOST in note for note in writer_notes):
         raise ConfigError(
-            f"{output} has no alpha for --outside transparent: write .mov with --codec prores, .webm,"
+            f"{output} has no alpha for --outside transparent: write ProRes in .mov, VP9 in .webm,"
             " or PNG images"
         )
 
@@ -63,7 +72,7 @@ def check_alpha_early(source: Path, output: Path, settings: StylizeSettings) -> 
         return
     notes: Iterable[str] = ()
     if "codec" in supported_options(output, settings.codec, settings.stream, is_moving=True):
-        codec = codec_for(container_for(output), settings.codec)
+        codec = codec_for(container_for(output), choose_codec(output, settings))
         info = replace(probe(source, settings.reading), alpha=True)
         notes = choose_encoding(codec, info, None, "cpu", pixel_format=settings.pixel_format).notes
     check_alpha_kept(output, settings, notes)
@@ -101,7 +110,8 @@ def _choose_video_format(source: Path, settings: StylizeSettings, is_painted: bo
     has_rate_control = settings.crf is not None or settings.preset is not None
     if has_rate_control or is_painted or source.suffix.lower() == ".webm":
         return ".webm", None
-    return (".mkv", "ffv1") if source.suffix.lower() == ".mkv" else (".mov", "prores")
+    suffix = ".mkv" if source.suffix.lower() == ".mkv" else ".mov"
+    return suffix, _ALPHA_CODECS[suffix]
 
 
 def _has_transparency(source: Path, settings: StylizeSettings) -> bool:

@@ -17,7 +17,7 @@ from typing import Any
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import EFFECTS
-from scenivid.engine.alpha_format import check_alpha_kept, decide_keyframe_alpha
+from scenivid.engine.alpha_format import check_alpha_kept, choose_codec, decide_keyframe_alpha
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.clip_supply import ClipSupply, count_frames
@@ -26,6 +26,7 @@ from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
 from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
+from scenivid.engine.preview.video_still import prepare_still, select_still
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment_lengths
 from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
@@ -34,7 +35,6 @@ from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import changes_any_shot
 from scenivid.engine.shots.plan import PlannedShot, ShotPlan, ShotPlanner, make_record
 from scenivid.engine.shots.record import EarlierOutput
-from scenivid.engine.still import still_settings
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
 from scenivid.notes import Note
@@ -79,6 +79,7 @@ class Session:
 
         `run.stylize` describes the arguments and the errors. `earlier` is for `--update`.
         """
+        requested = select_still(source, output, requested)
         self.reported_settings = journal.pin(requested)
         self._settings = settings = journal.keep_order(self.reported_settings)
         self._requested = journal.keep_order(requested)
@@ -112,7 +113,7 @@ class Session:
             reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output, stylizes))
             check_alpha_kept(output, settings, self.writer.notes)
-            self._request = self._make_request(reader, output, stylizer, prestylized)
+            self._request = self._adapt(self._make_request(reader, output, stylizer, prestylized))
             if settings.shots and is_standard_output(output):  # the chains share one survey
                 job_folder = Path(stack.enter_context(TemporaryDirectory()))
                 self._request = replace(self._request, job_folder=job_folder)
@@ -281,7 +282,11 @@ class Session:
         assert self._plan is not None
         request = replace(self._request, reader=self._reader, surveys=surveys)
         with errors_at(entry.place) if entry else nullcontext():
-            return build(self._plan.adapt(request, self._requested, entry, self._chain.stored))
+            request = self._plan.adapt(request, self._requested, entry, self._chain.stored)
+            return build(self._adapt(request) if entry else request)
+
+    def _adapt(self, request: Request) -> Request:
+        return prepare_still(request) if self._format.is_still else request
 
     def _advance(self, batch: FinishedFrames) -> None:
         self._done += len(batch.result)
@@ -320,7 +325,7 @@ class Session:
     def _open_writer(self, output: Path, stylizes: bool) -> VideoWriter:
         settings = self._settings
         options = WriterSettings(
-            settings.codec,
+            choose_codec(output, settings),
             settings.crf,
             settings.overwrite or (self._earlier is not None and self._earlier.state is not None),
             str(self._device),
@@ -347,7 +352,7 @@ class Session:
         needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
         work_folder = None if is_standard_output(output) else self._journal.folder
         return Request(
-            still_settings(self._settings) if format.is_still else self._settings,
+            self._settings,
             (format.info.height, format.info.width),
             self._device,
             self.writer.depth,
@@ -363,7 +368,6 @@ class Session:
             pixel_aspect=float(format.info.sample_aspect),
             outcomes=self._outcomes,
             first_models=self._journal.resolved.get("models"),
-            still=format.is_still,
             colour_memory=self._journal.allows(COLOUR_MEMORY),
             own_flicker=self._own_flicker,
             work_folder=work_folder,

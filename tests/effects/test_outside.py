@@ -150,6 +150,13 @@ def test_an_automatic_name_gets_a_format_with_alpha(source, mask, options, suffi
     assert np.abs(read_alpha(source.with_name(f"in-none{suffix}")) - ALPHA).mean() < 2
 
 
+@pytest.mark.parametrize(("name", "encoder"), [("out.mov", "prores_ks"), ("out.mkv", "ffv1")])
+def test_a_named_output_gets_a_codec_with_alpha(source, mask, tmp_path, name, encoder):
+    report = scenivid.stylize(source, tmp_path / name, style="none", mask=mask, outside="transparent")
+    assert report.settings["encoder"] == encoder
+    assert np.abs(read_alpha(report.output) - ALPHA).max() <= 2  # rounded to 8, 10 and 8 bits
+
+
 def test_a_batch_writes_a_jpeg_as_png(tmp_path, mask):
     (tmp_path / "in").mkdir()
     Image.fromarray(textured()[0]).save(tmp_path / "in/photo.jpg")
@@ -164,6 +171,7 @@ def test_a_batch_writes_a_jpeg_as_png(tmp_path, mask):
         ("out.mp4", {}),
         ("out.mp4", {"codec": "vp9"}),
         ("out.mov", {"codec": "prores", "pixel_format": "yuv422p10"}),
+        ("out.mov", {"codec": "h264"}),
         ("out.y4m", {}),
         ("out/%03d.jpg", {}),
     ],

@@ -111,6 +111,20 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
     assert ground < 3  # levels; unlike the render, a still has no history
 
 
+@pytest.mark.parametrize("frame", [7, CUT + 7])
+def test_a_still_from_stylize_is_the_preview(source, tmp_path, frame):
+    preview = StillRenderer("cpu").lossless(source, frame / 10, CHOICES, {})
+    stylize(source.path, tmp_path / "still.png", CHOICES.settings("cpu"), start=frame / 10)
+    assert np.array_equal(Image.open(tmp_path / "still.png"), preview.array[0].transpose(1, 2, 0))
+
+
+def test_a_still_has_the_options_of_its_shot(source, tmp_path):
+    options = {"start": (CUT + 7) / 10, "style": "ink"}
+    stylize(source.path, tmp_path / "entry.png", shots=[{"at": CUT / 10, "sky": "night"}], **options)
+    stylize(source.path, tmp_path / "run.png", sky="night", **options)
+    assert np.array_equal(Image.open(tmp_path / "entry.png"), Image.open(tmp_path / "run.png"))
+
+
 def test_play_continues_the_shot_and_ends_at_the_trim_handle(source, service):
     choices = replace(CHOICES, start=0.1, duration=0.8)
     expected = rendered(source, choices, 8)

@@ -102,6 +102,7 @@ def command(
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
     next to INPUT, or to a format that suits an image or transparency. Audio and subtitles are kept.
+    With --start, an image as OUTPUT gets that frame of a video.
     """
     settings = settings_from(options)
     if output is None:

@@ -43,7 +43,7 @@ def cast_people(
         if lineup:
             survey = survey_with(lineup.members, surveyor.list_people(lineup.views_file))
         else:
-            survey = surveyor.finish(request.job_folder)
+            survey = request.shot.survey or surveyor.finish(request.job_folder)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
         if survey.roster and plan.layered and host_scene(request, plan, models) is None:

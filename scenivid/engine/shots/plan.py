@@ -22,7 +22,6 @@ from scenivid.engine.shots.detection import find_cuts, find_cuts_on_host
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
-from scenivid.engine.still import still_settings
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
 from scenivid.machine.times import FrameCount
@@ -116,7 +115,7 @@ class ShotPlan:
         settings = resolve_times(reader.info.path, settings_for_entry(settings, entry))
         return replace(
             request,
-            settings=still_settings(settings) if request.still else settings,
+            settings=settings,
             stylizer=None if "style" in entry.options else request.stylizer,
             stored=request.stored if is_stored else None,
             tensors=False if is_stored else None,

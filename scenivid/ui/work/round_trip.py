@@ -96,5 +96,5 @@ def _store(values: Mapping[str, Any], file: Path) -> str:
 
 
 def _seconds(time: Fraction) -> float:
-    """Round down to milliseconds, as the trim handles do: a later time could select the next frame."""
+    """Round down to milliseconds, as the trim handles do."""
     return math.floor(1000 * time) / 1000

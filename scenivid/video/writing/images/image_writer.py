@@ -161,7 +161,7 @@ class StillWriter(VideoWriter):
         if info.frames != 1:
             raise OutputError(
                 f"{target} can store only one image, but the source has {info.frames or 'many'}: name a "
-                "video file, or a folder (without a suffix) for an image sequence"
+                "video file or a folder (without a suffix), or choose a frame with --start alone"
             )
         self._suffix = target.suffix.lower()
         deep = info.bit_depth > 8 and self._suffix in _SUPPORTS_16BIT
