@@ -16,6 +16,7 @@ from av.stream import Stream
 from av.video.stream import VideoStream
 
 from scenivid.errors import count_noun
+from scenivid.machine.times import ROUNDING_S
 from scenivid.video.container import open_container, packets_of, plain_text, stream_of
 from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
@@ -38,8 +39,6 @@ _PAST_END_S = 10
 """Time after the end from which a packet counts as past it."""
 _PAST_END_PACKETS = 1000
 """Consecutive such packets after which reading stops, so that a single corrupt timestamp doesn't end it."""
-_ROUNDING_S = Fraction(1, 1000)
-"""The error of a frame's time in containers and options that count milliseconds."""
 _REORDERED_FRAMES = 17
 """H.264 and HEVC store at most 16 later frames before a frame."""
 _FILE_TAGS = ("filename", "mimetype")
@@ -228,7 +227,7 @@ class SourceTracks:
 
     def _find_frame(self, after: Fraction) -> Fraction:
         """The time of the first frame from `after` on, which is later if frames are missing there."""
-        wanted = self._info.start + after - _ROUNDING_S
+        wanted = self._info.start + after - ROUNDING_S
         times = []
         with open_container(self._info.path, skip_decode=True) as source, contextlib.suppress(FFmpegError):
             source.seek(int(wanted * av.time_base))
