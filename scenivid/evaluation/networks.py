@@ -15,7 +15,6 @@ from typing import Any, Literal, TypeVar
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from numpy.typing import NDArray
 from PIL import Image
 from torch import Tensor
@@ -128,10 +127,8 @@ def resize_clean(image: Tensor, side: int = 299) -> Tensor:
 
 @torch.no_grad()
 def _embed_centre(encode: Features, device: torch.device, images: Tensor) -> Tensor:
-    """Resize the shorter side to 224 pixels with antialiasing, and encode the central square."""
-    height, width = images.shape[-2:]
-    scale = _SIDE / min(height, width)
-    size = (max(_SIDE, round(height * scale)), max(_SIDE, round(width * scale)))
-    small = F.interpolate(images.to(device), size, mode="bicubic", antialias=True).clamp(0, 1)
-    top, left = (size[0] - _SIDE) // 2, (size[1] - _SIDE) // 2
-    return encode(small[..., top : top + _SIDE, left : left + _SIDE]).cpu()
+    """Resize the shorter side to 224 pixels and encode the central square, as open_clip does."""
+    from torchvision.transforms import InterpolationMode, functional  # slow to import
+
+    small = functional.resize(images.to(device), [_SIDE], InterpolationMode.BICUBIC).clamp(0, 1)
+    return encode(functional.center_crop(small, [_SIDE, _SIDE])).cpu()

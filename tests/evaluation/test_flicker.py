@@ -135,7 +135,10 @@ def test_json_is_strict_and_carries_every_metric(tmp_path: Path, monkeypatch: py
     assert {len(row) for row in report.table()} == {5}
 
 
-def test_a_part_is_measured_from_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_part_is_measured_from_the_command_line(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("scenivid.evaluation.flicker._load_networks", lambda *_: MetricNetworks())
     source, part = save(tmp_path / "a", panning(14)), save(tmp_path / "b", panning(14)[2:5])
     words = ["eval", "flicker", "--source", str(source), "--styled", str(part), "--json", "--device", "cpu"]
     with pytest.raises(SystemExit, match="0"):
