@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -13,15 +13,22 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.errors import DataError
+from scenivid.errors import DataError, count_noun
 from scenivid.evaluation.fidelity import ssim_luma
-from scenivid.evaluation.networks import Features, load_inception, load_lpips, resize_clean, try_load
+from scenivid.evaluation.networks import (
+    Features,
+    load_clip,
+    load_inception,
+    load_lpips,
+    resize_clean,
+    try_load,
+)
 from scenivid.evaluation.results import NOT_AVAILABLE, VERSION, Row
 from scenivid.machine.arguments import check_flag_fields
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
-from scenivid.similarity.distances import frechet_distance, kernel_distance
-from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.similarity.distances import frechet_distance, gaussian_mmd, kernel_distance
+from scenivid.similarity.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.similarity.perceptual import PairDistance
 from scenivid.video.reading.images.stills import frame_paths, read_image
 
@@ -30,7 +37,9 @@ EFFNET_SIDE = 256
 _BATCH = 16
 """Images embedded at a time, which bounds memory."""
 _MIN_UNBIASED = 2048
-"""With fewer images than Inception has features, a warning says that the set distances are biased."""
+"""With fewer images than Inception has features, a warning says that the Fréchet distances are biased."""
+_MAX_VGG_PAIRS = 50
+"""Most pairs that LPIPS with VGG16 measures. One pair costs it as much as ten images cost CLIP."""
 _COLUMNS = ("generated", "content")
 
 
@@ -40,7 +49,7 @@ class ImagesSettings:
 
     device: str = "auto"
     published: bool = True
-    """Whether to measure FID, KID, LPIPS and ArtFID, if their weights are available."""
+    """Whether to measure CMMD, FID, KID, LPIPS and ArtFID, if their weights are available."""
     download: bool = True
     """Whether to download published weights that are not cached yet."""
 
@@ -117,47 +126,28 @@ def evaluate_images(
         if len(files) < 2:
             raise DataError(f"the {name} folder contains only one image: a set needs at least two")
     pairs, warnings = pair_by_name(paths["generated"], paths["content"])
-    inception = try_load(load_inception, device, settings.download) if settings.published else None
+    networks = _load_embedders(device, settings)
     lpips = try_load(load_lpips, device, settings.download) if settings.published else None
     # VGG16 has 553 MB, so it stands in for AlexNet only if it is already cached.
     needs_vgg = settings.published and lpips is None
     lpips_vgg = try_load(partial(load_lpips, backbone="vgg"), device, False) if needs_vgg else None
-    effnet, done, total = load_efficientnet(device), 0, sum(map(len, paths.values())) + len(pairs)
+    done, total = 0, sum(map(len, paths.values())) + len(pairs)
 
     def advance(count: int) -> None:
         nonlocal done
         if progress is not None:
             progress(done := done + count, total)
 
-    @torch.no_grad()
-    def embed_effnet(images: Tensor) -> Tensor:
-        resized = torch.stack([resize_clean(image, EFFNET_SIDE) / 255 for image in images])
-        vectors = effnet.pooled(resized.to(device)).cpu()
-        advance(len(images))
-        return vectors
-
-    features = {name: _embed(files, embed_effnet) for name, files in paths.items()}
-    # clean-fid draws 100 subsets for KID; ten are enough where no published figure has to be met.
-    frechet, kernel = _set_distances(features, subsets=10)
-    rows = [
-        Row("fd_effnet", "FD-EffNet to style", "lower", frechet),
-        Row("kd_effnet", "KD-EffNet to style × 1000", "lower", kernel, scale=1000),
-    ]
-    if inception is None:
-        rows += [Row(key, key.upper(), "lower", {}, NOT_AVAILABLE) for key in ("fid", "kid")]
-    else:
-        fid, kid = _set_distances(
-            {name: _embed(files, inception) for name, files in paths.items()}, subsets=100
-        )
-        rows += [Row("fid", "FID", "lower", fid), Row("kid", "KID × 1000", "lower", kid, scale=1000)]
-    rows += _agreement_rows(features["generated"], features["content"], pairs)
+    features = {name: embed_files(files, networks, advance) for name, files in paths.items()}
+    rows = _style_rows(features)
+    rows += _agreement_rows(features["generated"]["effnet"], features["content"]["effnet"], pairs)
     pair_paths = [(paths["generated"][i], paths["content"][j]) for i, j in pairs]
     rows += _pairwise_rows(pair_paths, lpips, lpips_vgg, advance)
     rows.append(_artfid_row(rows))
     counts = len(paths["generated"]), len(paths["style"])
     if min(counts) < _MIN_UNBIASED:
         warnings.append(
-            f"fewer than {_MIN_UNBIASED} images: set distances are biased upwards; "
+            f"fewer than {_MIN_UNBIASED} images: Fréchet distances are biased upwards; "
             "compare equal counts of images only"
         )
     return ImagesReport(
@@ -191,14 +181,68 @@ def pair_by_name(
     return [(i, i) for i in range(len(generated))], [warning]
 
 
-def _set_distances(
-    features: dict[str, Tensor], subsets: int
-) -> tuple[dict[str, float | None], dict[str, float | None]]:
-    """Return the Fréchet and the kernel distances to the style, of the generated and the content images."""
-    return (
-        {name: frechet_distance(features[name], features["style"]) for name in _COLUMNS},
-        {name: kernel_distance(features[name], features["style"], subsets) for name in _COLUMNS},
-    )
+def embed_files(
+    paths: Sequence[Path], networks: Mapping[str, Features], advance: Callable[[int], None] | None = None
+) -> dict[str, Tensor]:
+    """Read each image once, and return the vectors [N, D] of each network.
+
+    Args:
+        advance: is called with the number of images that have just been embedded.
+    """
+    vectors: dict[str, list[Tensor]] = {name: [] for name in networks}
+    for start in range(0, len(paths), _BATCH):
+        images = [_read_tensor(path) for path in paths[start : start + _BATCH]]
+        same_size = len({image.shape for image in images}) == 1
+        batches = [torch.cat(images)] if same_size else images
+        for name, network in networks.items():
+            vectors[name] += map(network, batches)
+        if advance is not None:
+            advance(len(images))
+    return {name: torch.cat(parts) for name, parts in vectors.items()}
+
+
+def _load_embedders(device: torch.device, settings: ImagesSettings) -> dict[str, Features]:
+    """Load EfficientNet, and each published network that is wanted and available."""
+    networks: dict[str, Features] = {"effnet": partial(_embed_effnet, load_efficientnet(device), device)}
+    for name, load in (("clip", load_clip), ("inception", load_inception)):
+        if settings.published and (network := try_load(load, device, settings.download)):
+            networks[name] = network
+    return networks
+
+
+@torch.no_grad()
+def _embed_effnet(network: EfficientNetLite0, device: torch.device, images: Tensor) -> Tensor:
+    # On a CPU, single images in channels-last memory take 40 % of the time of a plain batch.
+    resized = (resize_clean(image, EFFNET_SIDE)[None] / 255 for image in images)
+    vectors = [network.pooled(image.to(device, memory_format=torch.channels_last)) for image in resized]
+    return torch.cat(vectors).cpu()
+
+
+def _style_rows(features: Mapping[str, Mapping[str, Tensor]]) -> list[Row]:
+    """Measure the distances to the style, of the generated and of the content images.
+
+    Args:
+        features: the vectors [N, D] of each folder, by network.
+    """
+
+    def row(
+        key: str, label: str, network: str, distance: Callable[[Tensor, Tensor], float], scale: int = 1
+    ) -> Row:
+        if network not in features["style"]:
+            return Row(key, label, "lower", {}, NOT_AVAILABLE)
+        values: dict[str, float | None] = {
+            column: distance(features[column][network], features["style"][network]) for column in _COLUMNS
+        }
+        return Row(key, label, "lower", values, scale=scale)
+
+    # clean-fid draws 100 subsets for KID; ten are enough where no published figure has to be met.
+    return [
+        row("fd_effnet", "FD-EffNet to style", "effnet", frechet_distance),
+        row("kd_effnet", "KD-EffNet to style × 1000", "effnet", partial(kernel_distance, subsets=10), 1000),
+        row("cmmd", "CMMD (CLIP ViT-B/32) to style", "clip", gaussian_mmd),
+        row("fid", "FID", "inception", frechet_distance),
+        row("kid", "KID × 1000", "inception", partial(kernel_distance, subsets=100), 1000),
+    ]
 
 
 def _agreement_rows(generated: Tensor, content: Tensor, pairs: Sequence[tuple[int, int]]) -> list[Row]:
@@ -228,22 +272,30 @@ def _pairwise_rows(
     lpips_vgg: PairDistance | None,
     advance: Callable[[int], None],
 ) -> list[Row]:
-    """Measure the mean SSIM and LPIPS between each generated image and its content image."""
-    ssim, distance, network = 0.0, 0.0, lpips or lpips_vgg
-    for generated, content in pairs:
+    """Measure the mean SSIM and LPIPS between each generated image and its content image.
+
+    LPIPS with VGG16 is measured on at most `_MAX_VGG_PAIRS` pairs, which are evenly spaced.
+    """
+    network = lpips or lpips_vgg
+    count = len(pairs) if lpips else min(len(pairs), _MAX_VGG_PAIRS)
+    measured = {i * len(pairs) // count for i in range(count)}
+    ssim, distance = 0.0, 0.0
+    for index, (generated, content) in enumerate(pairs):
         image, source = _read_tensor(generated), _read_tensor(content)
         if image.shape != source.shape:
             source = F.interpolate(source, image.shape[-2:], mode="bicubic", antialias=True).clamp(0, 1)
         if min(image.shape[-2:]) < 32:
             raise DataError(f"{generated} is smaller than 32×32: too small to compare")
         ssim += float(ssim_luma(source.numpy(), image.numpy())[0])
-        distance += float(network(image, source)) if network else 0.0
+        if network and index in measured:
+            distance += float(network(image, source))
         advance(1)
-    values: dict[str, float | None] = {"generated": distance / len(pairs)}
+    values: dict[str, float | None] = {"generated": distance / count}
+    vgg_label = f"LPIPS (VGG16) to content, {count_noun(count, 'pair')}"
     return [
         Row("ssim", "content SSIM (luma)", "higher", {"generated": ssim / len(pairs), "content": 1.0}),
         Row("lpips", "LPIPS to content", "lower", values if lpips else {}, "" if lpips else NOT_AVAILABLE),
-        *([Row("lpips_vgg", "LPIPS (VGG16) to content", "lower", values)] if lpips_vgg else []),
+        *([Row("lpips_vgg", vgg_label, "lower", values)] if lpips_vgg else []),
     ]
 
 
@@ -257,16 +309,6 @@ def _artfid_row(rows: Sequence[Row]) -> Row:
     if value["lpips"] is None or value["fid"] is None:
         return Row("artfid", label, "lower", {}, NOT_AVAILABLE)
     return Row("artfid", label, "lower", {"generated": (1 + value["lpips"]) * (1 + value["fid"])})
-
-
-def _embed(paths: Sequence[Path], encode: Features) -> Tensor:
-    """Embed image files, [N, D]. Images of different sizes are embedded one at a time."""
-    vectors = []
-    for start in range(0, len(paths), _BATCH):
-        images = [_read_tensor(path) for path in paths[start : start + _BATCH]]
-        same_size = len({image.shape for image in images}) == 1
-        vectors += [encode(torch.cat(images))] if same_size else [encode(image) for image in images]
-    return torch.cat(vectors)
 
 
 def _read_tensor(path: Path) -> Tensor:
