@@ -1,0 +1,36 @@
+"""train/finetune_ablation.py, with mean colours in place of the published networks' embeddings."""
+
+from __future__ import annotations
+
+import pytest
+from PIL import Image
+from scripts import load_script
+
+pytestmark = pytest.mark.torch
+
+
+@pytest.fixture(scope="module")
+def script():
+    return load_script("train/finetune_ablation.py")
+
+
+@pytest.mark.slow
+def test_a_repeated_run_measures_the_networks_of_the_step_that_it_names(script, tmp_path, monkeypatch):
+    for loader in ("load_clip", "load_dino"):
+        monkeypatch.setattr(script, loader, lambda device: lambda images: images.mean((2, 3)))
+    (tmp_path / "paintings").mkdir()
+    Image.radial_gradient("L").save(tmp_path / "paintings" / "sun.png")
+    experiment = script.Experiment(tmp_path / "paintings", tmp_path / "runs", pairs=2)
+    first = script.train_and_measure(experiment, "unconstrained", 0, steps=1)
+    later = script.train_and_measure(experiment, "unconstrained", 0, steps=2)
+    assert script.measure_chance(experiment)["ssim"] < later["ssim"] < first["ssim"] < 1
+    assert script.train_and_measure(experiment, "unconstrained", 0, steps=1) == first
+    experiment.networks("unconstrained", 0, 1).unlink()
+    with pytest.raises(SystemExit, match="already past step 1"):
+        script.train_and_measure(experiment, "unconstrained", 0, steps=1)
+
+
+def test_the_table_has_the_mean_and_the_range_of_the_seeds(script):
+    seeds = [dict.fromkeys(script.COLUMNS, value) for value in (0.1, 0.2, 0.6)]
+    row = script.format_table({"400": {"paper": seeds}}).splitlines()[-1]
+    assert row == "| 400 | paper |" + " 0.30 (0.10-0.60) |" * len(script.COLUMNS)
