@@ -254,7 +254,7 @@ class Session:
                         self._journal.add_shot(ShotStart(cut, self._place() if self._done else None))
                     if batch.segment.begins:
                         self._end_segment(batch.segment.before)
-                    self.writer.write(result := self._colour.after(batch.result))
+                    self.writer.write(result := self._colour.after(batch.result, chain.draws_faces))
                     if observe := frame_observer.get():
                         observe(result.part(0, 1), self._format.info)
                     self._advance(batch)
