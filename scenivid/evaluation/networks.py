@@ -104,7 +104,8 @@ def load_inception(device: torch.device, download: bool = True) -> Features:
 
     @torch.no_grad()
     def features(images: Tensor) -> Tensor:
-        resized = torch.stack([resize_clean(image) for image in images]).to(device)
+        resized = torch.stack([resize_clean(image) for image in images])
+        resized = resized.to(device, memory_format=torch.channels_last)  # saves a quarter of a CPU's time
         result: Tensor = layers.forward((resized - 128) / 128)
         return result.reshape(len(images), -1).cpu()
 
