@@ -1,4 +1,7 @@
-"""The factors of a job, their pairwise combinations, and what each combination must give."""
+"""The factors of a job, their pairwise combinations, and what each combination must give.
+
+The options of the default style are in `sweep`. Those here depend on the input, output or entry point.
+"""
 
 from typing import NamedTuple
 
@@ -9,7 +12,6 @@ from footage import INPUTS, read_frames
 
 from scenivid import StylizeSettings
 from scenivid.options import DEFAULT_STYLE
-from scenivid.styles.presets import built_in
 from scenivid.ui.choices import FORMATS
 from scenivid.weights.wheel import FACES
 
@@ -41,30 +43,26 @@ EXTRAS = {
     "plain": {},
     "only": {"only": "people"},
     "mask": {},
-    "like": {},
-    "guard": {"guard": "on"},
-    "weak": {"strength": 0.6},
     "size": {"size": "75%"},
-    "small": {"inference_size": 64},
     "effects": {"sky": "day", "faces": "anime"},
 }
-"""The files of `mask` and `like` belong to the input."""
+"""The file of `mask` belongs to the input."""
 FACTORS = {
     "entry": ["stylize", "batch", "resume", "frames", "FrameStylizer", "ui"],
     "input": list(INPUTS),
-    "output": list(OUTPUTS),
-    "style": [*built_in(), *PAINTED],
+    "output": ["mp4", "mov-prores", "gif", "folder", "jpg", "implied"],
+    "style": ["aozora", "manga", "ink"],
     "quality": ["standard", "draft", "best"],
     "timing": list(TIMING),
-    "extra": list(EXTRAS),
+    "extra": ["plain", "only", "mask", "size"],
 }
+"""Of the outputs and the styles, there is one of each kind."""
 _ARRAYS = "frames", "FrameStylizer"
 _EXPRESSIBLE = {
     ("entry", "output"): lambda entry, output: (
         output in FORMATS if entry == "ui" else (output == "implied") == (entry in ("batch", *_ARRAYS))
     ),
     ("entry", "input"): lambda entry, kind: (entry, kind) != ("ui", "folder"),
-    ("entry", "style"): lambda entry, style: entry not in ("batch", "FrameStylizer") or style not in PAINTED,
     ("entry", "timing"): lambda entry, timing: entry != "ui" or timing not in ("interpolate", "no-flow"),
     ("input", "output"): lambda kind, output: output != "jpg" or kind == "photo",
 }
@@ -83,14 +81,13 @@ class Case(NamedTuple):
     def options(self, source):
         """The options by their Python names, given the `Input`."""
         options = {"quality": self.quality} | TIMING[self.timing] | EXTRAS[self.extra]
-        changes_default = self.timing == "keep-hdr" or self.extra in ("like", "only")
+        changes_default = self.timing == "keep-hdr" or self.extra == "only"
         if self.style in PAINTED:
             options |= {"painted": source.keyframes, "propagation": self.style}
         elif self.style != DEFAULT_STYLE or changes_default:
             options["style"] = self.style
-        files = {"mask": source.mask, "like": source.keyframes[0].rpartition("@")[0]}
-        if self.extra in files:
-            options[self.extra] = str(files[self.extra])
+        if self.extra == "mask":
+            options["mask"] = str(source.mask)
         if self.entry != "ui" and (codec := self.output.partition("-")[2]):
             options["codec"] = codec
         return options
@@ -127,8 +124,6 @@ class Case(NamedTuple):
             "paints": is_layered and effects.faces and FACES.is_cached,
             "expose": is_layered or self.style == "ink",
             "drawing": is_layered or self.style == "ink",
-            "guard": self.extra == "guard",
-            "palette": self.extra == "like",
             "interpolation": may_skip and self.timing == "interpolate",
             "inbetweens": may_skip and may_warp and is_layered and self.timing == "default",
             "twos": may_skip and self.timing == "twos",
@@ -143,18 +138,22 @@ class Case(NamedTuple):
         return {step for step, is_needed in needed.items() if is_needed}
 
     def check_result(self, source, path):
-        """Assert the number and size of the frames, and that each is a changed version of its source."""
+        """Assert that the result is a changed version of its source, with its transparency."""
         frames = read_frames(path)
         shown = source.frames[::2] if (self.input, self.output) == ("60fps", "gif") else source.frames
-        assert len(frames) == len(shown)
-        scale = 0.75 if self.extra == "size" else 1
-        assert np.abs(frames.shape[1:3] - scale * np.array(shown.shape[1:3])).max() <= 1
         if self.input == "alpha" and self.output not in ("mp4", "gif", "y4m"):
             assert frames[:, :, :4, 3].max() < 8 and frames[:, :, 12:, 3].min() > 247
-        for frame, original in zip(frames, shown, strict=True):
-            assert np.corrcoef(_structure(frame), _structure(original))[0, 1] > 0.5
-        first = cv2.resize(frames[0, ..., :3], shown.shape[2:0:-1])
-        assert cv2.absdiff(first, shown[0]).mean() > 2
+        check_frames(frames, shown, 0.75 if self.extra == "size" else 1)
+
+
+def check_frames(frames, originals, scale=1, is_changed=True):
+    """Assert the number and size of the frames, and that each has the shapes of its original."""
+    assert len(frames) == len(originals)
+    assert np.abs(frames.shape[1:3] - scale * np.array(originals.shape[1:3])).max() <= 1
+    for frame, original in zip(frames, originals, strict=True):
+        assert np.corrcoef(_structure(frame), _structure(original))[0, 1] > 0.5
+    first = cv2.resize(frames[0, ..., :3], originals.shape[2:0:-1])
+    assert not is_changed or cv2.absdiff(first, originals[0]).mean() > 2
 
 
 def pairwise(factors):

@@ -3,11 +3,13 @@
 As a script, it answers each line of JSON on stdin, the arguments of `run`, with a line of its result.
 """
 
+import hashlib
 import io
 import json
 import sys
 import traceback
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
+from copy import deepcopy
 from importlib.util import find_spec
 from pathlib import Path
 from pkgutil import resolve_name
@@ -20,12 +22,17 @@ from shared_networks import share_networks
 import scenivid
 from scenivid.cli import main
 from scenivid.engine.resume.journal import Journal
+from scenivid.machine.lazy import torch
+from scenivid.options import OPTIONS
 from scenivid.pixels import convert_depth
+from scenivid.stages.frame import Frame
 from scenivid.stages.shots import SegmentLengths
 
 STEPS = {
     "stylize": "stages.stylize.stage.Stylize.__call__",
     "deflicker": "stages.deflicker.stage.Deflicker.__call__",
+    "flow": "stages.deflicker.stage.Deflicker.__call__",
+    "tensors": "stages.finish.stage.Finish.__call__",
     "matte": "stages.matte.stage.EstimateMatte.step",
     "paints": "anime.drawing.flats.repaint",
     "expose": "stages.expose.expose",
@@ -37,6 +44,9 @@ STEPS = {
     "twos": "stages.interpolate.hold._hold",
     "faces": "effects.people.layer.draw_eyes",
     "sky": "effects.sky.layer.Sky.__call__",
+    "painted-sky": "effects.sky.layer.Sky._replace",
+    "caption": "stages.overlays.stage.KeepCaptions.__call__",
+    "cut": "stages.finish.stage.Finish.__call__",
     "textures": "effects.textures.layer.TextureLayer.__call__",
     "only": "effects.masks.only.Only.__call__",
     "mask": "effects.masks.layer.UserMask.__call__",
@@ -44,6 +54,21 @@ STEPS = {
     "cels": "keyframe_rendering.cels.renderer.CelRenderer.render",
 }
 """The function of scenivid whose call shows that a step has run."""
+_FINDS = {
+    "flow": lambda stage, part: part.motion is not None,
+    "tensors": lambda stage, part: not isinstance(part, Frame),
+    "caption": lambda stage, part: any(one and one.opacity.any() for one in part.overlays),
+    "cut": lambda stage, part: any(np.array(part.source.pts)[np.array(part.cuts)] > _FIRST_SHOT_S),
+}
+"""For the steps that count only if they find something, whether a call has."""
+_FIRST_SHOT_S = 0.05
+"""The first frame of a run counts as a cut too. No run starts later than this."""
+_NETWORKS = {
+    "perception.people.PeopleModels._run": lambda models, name: name,
+    "perception.segmenter.Segmenter.predict": lambda segmenter: segmenter,
+    "perception.scene_loader._LazyScene.__call__": lambda model: torch.cuda.is_available(),
+}
+"""The methods that run a network on an image, each with what else its result depends on."""
 _SEGMENT_FRAMES = 4
 """A resumed run continues within its second shot."""
 
@@ -66,11 +91,39 @@ def run(entry, source, output, options):
 
 
 @contextmanager
+def remember_inference():
+    """In this block, a network of perception sees each image once. Most runs have the same frames."""
+
+    def remember(method, identify):
+        results = {}
+
+        def call(*args):
+            *others, image = args
+            key = identify(*others), image.shape, hashlib.sha1(image.tobytes()).digest()
+            if key not in results:
+                results[key] = method(*args)
+            return deepcopy(results[key])
+
+        return call
+
+    with ExitStack() as stack:
+        for name, identify in _NETWORKS.items():
+            target = f"scenivid.{name}"
+            stack.enter_context(patch(target, remember(resolve_name(target), identify)))
+        yield
+
+
+@contextmanager
 def _record_steps():
     steps = set()
 
     def spy(name, function):
-        return lambda *args, **kwargs: steps.add(name) or function(*args, **kwargs)
+        def record(*args, **kwargs):
+            if name not in _FINDS or _FINDS[name](*args):
+                steps.add(name)
+            return function(*args, **kwargs)
+
+        return record
 
     with ExitStack() as stack:
         for name, target in STEPS.items():
@@ -78,18 +131,24 @@ def _record_steps():
         yield steps
 
 
-def _command(name, source, output, options):
+def _command(name, source, output, options, stdout=None):
     words = [name, str(source), str(output), "--debug"]
     for key, values in options.items():
-        flag = "--" + key.replace("_", "-")
+        flag = "--" + (OPTIONS[key].opposite if values is False else key.replace("_", "-"))
         for value in values if isinstance(values, list) else [values]:
-            words += [flag] if value is True else [flag, str(value)]
-    with redirect_stderr(io.StringIO()) as messages, redirect_stdout(io.StringIO()):
+            words += [flag] if isinstance(value, bool) else [flag, str(value)]
+    with redirect_stderr(io.StringIO()) as messages, redirect_stdout(stdout or io.StringIO()):
         try:
             main(words)
         except SystemExit as end:
             if end.code:
                 raise Failure(messages.getvalue()) from end
+    assert "Traceback" not in messages.getvalue(), messages.getvalue()
+
+
+def _pipe(source, output, options):
+    with output.open("w") as file:
+        _command("stylize", source, "-", options, file)
 
 
 def _stylize(source, output, options):
@@ -146,6 +205,7 @@ def _save(images, folder):
 
 ENTRY_POINTS = {
     "stylize": _stylize,
+    "pipe": _pipe,
     "batch": _batch,
     "resume": _resume,
     "frames": _frames,
@@ -154,7 +214,7 @@ ENTRY_POINTS = {
 
 if __name__ == "__main__":
     assert find_spec("torch") is None
-    with share_networks():
+    with share_networks(), remember_inference():
         for line in sys.stdin:
             sys.stdout.write(json.dumps(run(*json.loads(line))) + "\n")
             sys.stdout.flush()

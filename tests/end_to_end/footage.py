@@ -9,7 +9,7 @@ import av
 import cv2
 import imageio_ffmpeg
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageDraw, ImageFont
 
 import scenivid
 from scenivid.pixels import convert_depth
@@ -34,6 +34,7 @@ INPUTS = {
     "photo": ("in.jpg", "-frames:v 1 -q:v 2"),
 }
 """The file name and FFmpeg's options for each kind."""
+CAPTIONED_INPUTS = "8-bit", "hlg", "folder"
 
 
 @dataclass(frozen=True)
@@ -76,10 +77,28 @@ def encode(frames, path, options, rate_hz=24):
 
 def write_inputs(folder):
     """Return an `Input` for each of `INPUTS`."""
-    scenes = demo_frames()[30][:168, 100:330], demo_frames()[0][:200, 150:430]
-    face, lake = (cv2.resize(one, (WIDTH + CUT, HEIGHT), interpolation=cv2.INTER_AREA) for one in scenes)
-    frames = np.stack([scene[:, left : left + WIDTH] for scene in (face, lake) for left in range(CUT)])
+    frames = _pan_over(demo_frames()[30][:168, 100:330])
     return {kind: _write_input(kind, frames, folder) for kind in INPUTS}
+
+
+def write_captioned_inputs(folder, part=slice(None)):
+    """The same for `CAPTIONED_INPUTS`, with a caption. A smaller one isn't found in such small frames."""
+    frames = np.stack([_add_caption(frame) for frame in _pan_over(demo_frames()[30][:230, 60:375])])[part]
+    return {kind: _write_input(kind, frames, folder) for kind in CAPTIONED_INPUTS}
+
+
+def _pan_over(portrait):
+    """The frames of a shot of this portrait, and of one of a lake."""
+    scenes = portrait, demo_frames()[0][:200, 150:430]
+    face, lake = (cv2.resize(one, (WIDTH + CUT, HEIGHT), interpolation=cv2.INTER_AREA) for one in scenes)
+    return np.stack([scene[:, left : left + WIDTH] for scene in (face, lake) for left in range(CUT)])
+
+
+def _add_caption(frame):
+    image, font = Image.fromarray(frame), ImageFont.load_default(24)
+    outline = {"stroke_width": 2, "stroke_fill": "black"}
+    ImageDraw.Draw(image).text((WIDTH / 2, HEIGHT - 14), "See you", "yellow", font, "mm", **outline)
+    return np.array(image)
 
 
 def _write_input(kind, frames, folder):

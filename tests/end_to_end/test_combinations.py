@@ -7,19 +7,37 @@ from pathlib import Path
 
 import httpx2
 import pytest
-from combinations import FACTORS, Case, pairwise
-from entry_points import STEPS
+from combinations import FACTORS, OUTPUTS, Case, pairwise
+from footage import CAPTIONED_INPUTS
 
-from scenivid.weights.wheel import FACES
+from scenivid.options import DEFAULT_STYLE
+from scenivid.styles.presets import built_in
 
-# Most options turn inbetweens off, so pairs alone would seldom reach the default path of `anime`.
 MAIN_JOB = [
-    *(Case(input=kind) for kind in FACTORS["input"]),
-    *(Case(output=output) for output in ("gif", "mov-prores", "folder")),
+    *(Case(input=kind) for kind in FACTORS["input"] if kind not in CAPTIONED_INPUTS),
+    Case(output="gif"),
     *(Case(entry, "hlg") for entry in ("resume", "ui")),
     *(Case(entry, output="implied") for entry in ("batch", "frames", "FrameStylizer")),
 ]
-CASES = list(dict.fromkeys([*MAIN_JOB, *pairwise(FACTORS)]))
+"""The default style, with the inputs, outputs and entry points that the sweep doesn't have."""
+OTHER_OUTPUTS = [
+    Case(input=kind, output=output, style="aozora", timing="keep-hdr")
+    for kind in ("alpha", "hlg", "odd", "vfr")
+    for output in OUTPUTS
+    if output not in FACTORS["output"]
+]
+OTHER_STYLES = [Case(style=style) for style in built_in() if style not in (*FACTORS["style"], DEFAULT_STYLE)]
+OTHER_STYLES += [Case("resume", "alpha", "folder", "manga", extra="effects")]
+KEYFRAMES = [
+    Case("stylize", "alpha", "mov-prores", "cels", extra="mask"),
+    Case("stylize", "rotated", "folder", "flow", "draft", "twos", "size"),
+    Case("resume", "hlg", style="cels", timing="keep-hdr"),
+    Case("resume", "odd", style="flow", extra="effects"),
+    Case("frames", "vfr", "implied", "cels", extra="only"),
+    Case("ui", style="flow"),
+    Case("ui", "photo", "jpg", "cels"),
+]
+CASES = list(dict.fromkeys([*MAIN_JOB, *OTHER_OUTPUTS, *OTHER_STYLES, *KEYFRAMES, *pairwise(FACTORS)]))
 PATIENCE_S = 300
 
 
@@ -43,7 +61,8 @@ def run_job(client, source, output, options):
         answer = client.put(f"/api/uploads/{Path(file).name}", content=Path(file).read_bytes())
         return answer.json()["name"] + at + time_s
 
-    options |= {name: upload(options[name]) for name in ("mask", "like") if name in options}
+    if "mask" in options:
+        options["mask"] = upload(options["mask"])
     if "painted" in options:
         options["painted"] = list(map(upload, options["painted"]))
     job = client.post("/api/jobs", json={"source": upload(source), **options}).json()
@@ -73,9 +92,3 @@ def test_a_job_gives_its_frames_or_a_known_refusal(case, inputs, run_in_base, tm
     else:
         assert error is None, error
         case.check_result(source, output)
-
-
-@pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
-def test_each_kind_of_step_is_required_by_several_cases():
-    observed = [case.steps for case in CASES if case.entry != "ui" and not case.refusal]
-    assert [step for step in STEPS if sum(step in steps for steps in observed) < 5] == []

@@ -1,9 +1,9 @@
-"""A smaller set of combinations on the simulated CUDA device, with decord and RAFT. It is not a GPU."""
+"""Stopped runs on the simulated CUDA device, with decord and RAFT. It is not a GPU."""
 
 from unittest.mock import Mock
 
 import pytest
-from combinations import pairwise
+from combinations import Case
 from entry_points import run
 from simulated_cuda import SimulatedCuda
 
@@ -11,16 +11,12 @@ from scenivid.engine import run as engine
 from scenivid.perception import people_parser
 from scenivid.stages import tensor_backend
 
-FACTORS = {
-    "entry": ["stylize", "resume"],
-    "input": ["8-bit", "hlg"],
-    "output": ["mp4", "folder"],
-    "style": ["scene", "aozora", "anime"],
-}
+CASES = [Case("resume", "hlg", "folder", "anime"), Case("resume", "8-bit", "mp4", "aozora")]
+"""What the sweep doesn't have: another style, and stopped runs."""
 OPTIONS = {"device": "auto", "flow": "raft-small", "batch": 2, "encoder": "cpu"}
 
 
-@pytest.mark.parametrize("case", pairwise(FACTORS), ids=" ".join)
+@pytest.mark.parametrize("case", CASES, ids=" ".join)
 def test_a_job_runs_in_batches_on_the_device(case, inputs, tmp_path, monkeypatch):
     cuda = SimulatedCuda(monkeypatch)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
