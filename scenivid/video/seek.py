@@ -35,7 +35,7 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
     """
     if info.names or info.frames == 1 or not info.container.startswith(_INDEXED) or is_grid(info.path):
         return None
-    target_pts = round(info.start / info.time_base) + ceil(max(at - ROUNDING_S, 0) / info.time_base)
+    target_pts = round(info.start / info.time_base) + ceil(max(at - ROUNDING_S, Fraction(0)) / info.time_base)
     try:
         with open_container(info.path) as container:
             stream = container.streams[info.stream_index]
