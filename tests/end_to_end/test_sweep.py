@@ -105,7 +105,7 @@ def test_each_choice_gives_its_frames(backend, choices, files, run_in_base, tmp_
     shown = source.frames[part or slice(None)]
     if options.get("outside") == "transparent":
         frames, shown = _remove_transparent_part(frames, shown)
-    scale = np.prod([one.scale for one in needs])
+    scale = max((one.scale for one in needs), default=1)
     # The caption is copied, so it would make a blank frame resemble the source.
     frames, shown = (one[:, : one.shape[1] * 2 // 3] for one in (frames, shown))
     check_frames(frames, shown, scale, is_changed=options.get("strength") != 0)
