@@ -219,8 +219,9 @@ def plan_runs(backend):
             run.append(choice)
         else:
             runs.append([choice])
-    if backend == "cuda":  # it runs the stages of one of the others, whose runs cover a missing step
+    if backend == "cuda":  # its stages are those of another backend, whose runs cover the other options
         runs = [run for run in runs if not any(choice.needs.removes for choice in run)]
+        runs = [run for run in runs if any(choice.heading == "Performance" for choice in run)]
     return [[], *runs]
 
 
