@@ -193,7 +193,7 @@ class SettingsFields:
     overwrite: bool = option(False, "Output", "flag",
         help="Replace existing output, or a stopped run.")
     resume: bool = option(False, "Long videos and clusters", "flag",
-        help="Continue a stopped run, never replace it, and protect this one too.")
+        help="Continue a stopped run; never replace it.")
     agreed: Path | None = None
     """Shared folder through which the jobs of a batch resolve 'auto' settings to the same values."""
     serial: bool = False
