@@ -15,6 +15,7 @@ from typing import Any, Literal, TypeVar
 
 import numpy as np
 import torch
+import torch.nn.functional as F
 from numpy.typing import NDArray
 from PIL import Image
 from torch import Tensor
@@ -129,7 +130,8 @@ def resize_clean(image: Tensor, side: int = 299) -> Tensor:
 @torch.no_grad()
 def _embed_centre(encode: Features, device: torch.device, images: Tensor) -> Tensor:
     """Resize the shorter side to 224 pixels and encode the central square, as open_clip does."""
-    from torchvision.transforms import InterpolationMode, functional  # slow to import
-
-    small = functional.resize(images.to(device), [_SIDE], InterpolationMode.BICUBIC).clamp(0, 1)
-    return encode(functional.center_crop(small, [_SIDE, _SIDE])).cpu()
+    shorter = min(images.shape[-2:])
+    size = [_SIDE * length // shorter for length in images.shape[-2:]]
+    small = F.interpolate(images.to(device), size, mode="bicubic", antialias=True).clamp(0, 1)
+    top, left = (round((length - _SIDE) / 2) for length in size)
+    return encode(small[..., top : top + _SIDE, left : left + _SIDE]).cpu()
