@@ -96,7 +96,7 @@ def untrained_clip() -> ClipEncoder:
 
 
 def _architecture() -> Any:
-    # `open_clip.create_model` would warn that the weights are random, before ours are loaded.
+    # open_clip's factory would warn that the weights are random, before ours are loaded.
     return open_clip.CLIP(**open_clip.get_model_config(MODEL)).requires_grad_(False).eval()
 
 
