@@ -10,50 +10,36 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
-from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import EFFECTS
-from scenivid.engine.alpha_format import check_alpha_kept, choose_codec, decide_keyframe_alpha
-from scenivid.engine.build import Request, build, select_device
+from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.clip_supply import ClipSupply, count_frames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
-from scenivid.engine.output_size import output_format
-from scenivid.engine.plan import COLOUR_MEMORY
-from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
+from scenivid.engine.opening import OpenFiles
 from scenivid.engine.preview.video_still import prepare_still, select_still
+from scenivid.engine.resume.cursor import STATES_AT_KNOWN_CUT, Cursor
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment_lengths
-from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.shots.copying import copy_shots
 from scenivid.engine.shots.entries import ShotEntry, errors_at
-from scenivid.engine.shots.looks import changes_any_shot
-from scenivid.engine.shots.plan import PlannedShot, ShotPlan, ShotPlanner, make_record
+from scenivid.engine.shots.plan import ShotPlan, ShotPlanner, make_record
 from scenivid.engine.shots.record import EarlierOutput
-from scenivid.machine.cores import frame_memory, release_memory, use_threads
-from scenivid.machine.lazy import torch
+from scenivid.machine.cores import frame_memory, use_threads
 from scenivid.notes import Note
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
-from scenivid.stages.shots import TRACKER_NAME, Cut, States
+from scenivid.stages.shots import Cut, States
 from scenivid.stages.stylize.fetch import Fetch
 from scenivid.styles.interface import Stylizer
-from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.open import open_scanned, open_video
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.writing.images.tags import keeps_profiles
-from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standard_output, open_writer
 
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
-_STATES_AT_KNOWN_CUT: States = ((TRACKER_NAME, {}),)
-"""A chain needs no state there, but a run resumes only from a boundary that has states."""
 _PARTS_PER_SEGMENT = 4
 """A worker's part has at least this fraction of a segment's length, so that it repays opening the files."""
 _log = logging.getLogger(__name__)
@@ -81,51 +67,32 @@ class Session:
         """
         requested = select_still(source, output, requested)
         self.reported_settings = journal.pin(requested)
-        self._settings = settings = journal.keep_order(self.reported_settings)
+        settings = journal.keep_order(self.reported_settings)
         self._requested = journal.keep_order(requested)
         """The basis of the entries' settings, for which 'auto' may mean something else."""
-        self._journal, self._source, self._earlier = journal, source, earlier
-        self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
-        self._cache = cache or ModelCache()
-        self._outcomes = Outcomes()
-        self._earlier_notes: tuple[str, ...] = ()
-        self._done = self.frames_copied = 0
-        self._last_pts, self._last_checksum = Fraction(0), 0
-        if (boundary := journal.boundary) is not None:
-            self._outcomes.merge(boundary.outcomes)
-            self._earlier_notes = boundary.notes
-            self._jump(boundary)
-        self._device = _choose_device(settings.device, settings.agreed)
-        # A run that began with an engine reads its source as two videos.
-        self._own_flicker = has_own_flicker(settings, source) and "engine" not in journal.resolved
-        self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
+        self._journal, self._earlier = journal, earlier
+        self.frames_copied = 0
+        replaces = earlier is not None and earlier.state is not None
         with frame_memory(), ExitStack() as stack:
-            seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
-            reader = stack.enter_context(self._open_reader(seek_to))
-            stylizes = stylizer is not None or changes_any_shot(settings)
-            self._colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
-            layer_alone, self._notes = decide_keyframe_alpha(settings, output)
-            opening = open_prestylized(settings, reader, output, self._notes)
-            prestylized = None if self._own_flicker else stack.enter_context(opening)
-            if prestylized and journal.allows("output_size"):
-                settings = prestylized.keep_size(settings)
-            self._format = output_format(settings, self._colour.info, reader, output, layer_alone)
-            reader.size = self._format.resized
-            self.writer = stack.enter_context(self._open_writer(output, stylizes))
-            check_alpha_kept(output, settings, self.writer.notes)
-            self._request = self._adapt(self._make_request(reader, output, stylizer, prestylized))
-            if settings.shots and is_standard_output(output):  # the chains share one survey
-                job_folder = Path(stack.enter_context(TemporaryDirectory()))
-                self._request = replace(self._request, job_folder=job_folder)
+            files = OpenFiles(source, output, settings, journal, stylizer, cache, replaces, stack)
+            reader, self.writer = files.reader, files.writer
+            self._colour, self._format = files.colour, files.format
+            self._lengths = segment_lengths(files.format.info.rate_hz)
+            self._request = self._adapt(replace(files.request, segment_lengths=self._lengths))
+            self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._request.own_flicker else STAGES)
             may_copy = earlier is not None and earlier.record is not None
             self._chain = build(replace(self._request, surveys=not may_copy))
             self._supply = ClipSupply(
-                self._request, self._chain, self._colour, self._open_reader, boundary, self.watch
+                self._request, self._chain, self._colour, files.open_reader, journal.boundary, self.watch
             )
             stack.callback(self._supply.close)
-            self.resolved = self._list_resolved()
+            self._cursor = Cursor(journal, self._request, self._supply, self.writer)
+            self.resolved = files.list_resolved(self._chain)
             self.expected = count_frames(reader, settings)
-            self._resume(output)
+            journal.record_resolved(self.resolved)
+            if settings.resume and not self.writer.restartable:
+                note = f"{output.suffix} ({self.writer.encoder}) {Note.NOT_RESUMABLE}"
+                self._request.notes.append(f"{note}: an interrupted run starts from the beginning")
             planner = ShotPlanner(source, self._requested, journal, reader, self._chain, self._request)
             self._plan = planner.plan(earlier)
             if may_copy and (self._plan is None or self._plan.draws_faces):
@@ -138,14 +105,14 @@ class Session:
     def notes(self) -> list[str]:
         """Messages for the user, including those of earlier passes, without duplicates."""
         # Only the pass that completes the output can know that an effect never did anything.
-        idle = self._outcomes.notes if self._journal.finalize else []
-        notes = [*self._earlier_notes, *self._reader.notes, *self.writer.notes, *self._notes, *idle]
-        return merge_notes(notes)
+        idle = self._cursor.outcomes.notes if self._journal.finalize else []
+        notes = [*self._cursor.earlier_notes, *self._reader.notes, *self.writer.notes, *self._request.notes]
+        return merge_notes(notes + idle)
 
     @property
     def applied_effects(self) -> tuple[str, ...]:
         names = dict.fromkeys(effect.name for effect in EFFECTS)  # `faces` has two layers
-        return tuple(name for name in names if name in self._outcomes.applied)
+        return tuple(name for name in names if name in self._cursor.outcomes.applied)
 
     @property
     def characters(self) -> tuple[str, ...]:
@@ -157,24 +124,25 @@ class Session:
 
     def check_entries(self) -> None:
         """Load what the entries of `--shots` need, so that their errors precede the first frame."""
-        spans = () if self._plan is None else self._plan.spans(self._position, None)
+        spans = () if self._plan is None else self._plan.spans(self._cursor.position, None)
         for entry in {span.look: span.look.entry for span in spans if not span.end}.values():
             if entry is not None:
                 self._build_for(entry)
 
     def stylize(self, max_frames: int | None = None, progress: Progress | None = None) -> int:
         """Stylize up to `max_frames` more frames, and return the number of frames finished by all passes."""
-        stop = None if max_frames is None else self._done + max_frames
+        cursor = self._cursor
+        stop = None if max_frames is None else cursor.frames + max_frames
         if self._plan is None:
             self._render(self._chain, None, stop, progress)
         else:
             self._follow_plan(self._plan, stop, progress)
         if not self._journal.finalize:
-            self._end_segment(())
+            cursor.end_segment(())
         elif self._earlier is not None:
             self._earlier.check_unchanged()
-        _log.debug("effects applied: %s", ", ".join(self._outcomes.applied) or "none")
-        return self._done
+        _log.debug("effects applied: %s", ", ".join(cursor.outcomes.applied) or "none")
+        return cursor.frames
 
     def scan(self, on_split: Callable[[Boundary, States], None]) -> Boundary:
         """Read what remains to be rendered without stylizing it, and return the boundary at the end.
@@ -183,25 +151,26 @@ class Session:
             on_split: called for segments that don't depend on earlier frames, with the boundary before
                 each and the stage states from which a worker can start there.
         """
+        cursor = self._cursor
         chain = (self._chain if self._plan is None else self._build_for(None, surveys=False)).boundary_scan
-        spans = [None] if self._plan is None else self._plan.spans(self._position, None)
-        shortest, split = segment_lengths(self._format.info.rate_hz).max_frames // _PARTS_PER_SEGMENT, 0
+        spans = [None] if self._plan is None else self._plan.spans(cursor.position, None)
+        shortest, split = self._lengths.max_frames // _PARTS_PER_SEGMENT, 0
         for span in spans:
             if span and span.end:  # the worker of the previous part copies it
                 self.writer.skip_to(span.end.frames, span.end.ticks)
-                self._jump(span.end)
+                cursor.jump(span.end)
                 if span.last is not None:
                     self._supply.seek(span.end)
                 continue
             with self._run_chain(chain, span.last if span else None, None) as batches:
                 for batch in batches:
-                    if batch.segment.begins and batch.segment.before and self._done - split >= shortest:
-                        on_split(self._boundary(), batch.segment.before)
-                        split = self._done
+                    if batch.segment.begins and batch.segment.before and cursor.frames - split >= shortest:
+                        on_split(cursor.boundary(), batch.segment.before)
+                        split = cursor.frames
                     self._colour.forget(batch.result)
                     self.writer.skip(batch.result)
-                    self._advance(batch)
-        return self._boundary()
+                    cursor.advance(batch)
+        return cursor.boundary()
 
     def __enter__(self) -> Session:
         return self
@@ -209,39 +178,37 @@ class Session:
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self._resources.__exit__(kind, *details)
         if kind is None and self._journal.finalize and self._request.work_folder:
-            record = make_record(self._journal, self._plan, self._place(), self._position)
-            record = replace(record, effects=self._outcomes.applied, names=self.writer.names)
+            record = make_record(self._journal, self._plan, self._cursor.place(), self._cursor.position)
+            record = replace(record, effects=self._cursor.outcomes.applied, names=self.writer.names)
             record.leave_in(self._journal.job_folder or self._journal.folder)
 
     @property
     def _reader(self) -> VideoReader:
         return self._supply.reader
 
-    @property
-    def _position(self) -> int:
-        """The index in the source of the last finished frame; -1 if there is none, or for a pipe."""
-        is_known = self._done and self._reader.seconds is not None
-        return frame_index_at(self._reader, self._last_pts) if is_known else -1
-
     def _follow_plan(self, plan: ShotPlan, stop: int | None, progress: Progress | None) -> None:
-        for span in plan.spans(self._position, stop):
-            if self._done == stop:
+        cursor = self._cursor
+        for span in plan.spans(cursor.position, stop):
+            if cursor.frames == stop:
                 return
             if span.end is not None:
-                self._copy(span, span.end)
+                assert self._earlier is not None
+                with self.watch.stage("encode"):
+                    self.frames_copied += copy_shots(span, self._earlier, cursor)
                 self._report(progress)
-                if span.last is not None and self._done != stop:
+                if span.last is not None and cursor.frames != stop:
                     self._supply.seek(span.end)
                 continue
             chain = self._build_for(span.look.entry)
-            if self._position > span.cut.previous:
+            if cursor.position > span.cut.previous:
                 chain.restore(self._journal.load_states())
             self._render(chain, span.last, stop, progress)
-            if self._position == span.last:
-                self._end_segment(_STATES_AT_KNOWN_CUT)
+            if cursor.position == span.last:
+                cursor.end_segment(STATES_AT_KNOWN_CUT)
 
     def _render(self, chain: Chain, last: int | None, stop: int | None, progress: Progress | None) -> None:
         """Stylize up to the source's frame `last`, but only until the output has `stop` frames."""
+        cursor = self._cursor
         is_split = chain.backend.shots.splits_at_cuts and self.writer.restartable
         if not is_split or self._reader.seconds is None:
             self._journal.shots = None
@@ -250,33 +217,17 @@ class Session:
                 with self.watch.stage("encode"):
                     if batch.segment.lead_in and self._journal.shots is not None:
                         frame = frame_index_at(self._reader, batch.result.pts[0])
-                        cut = Cut(frame, self._position, batch.segment.lead_in)
-                        self._journal.add_shot(ShotStart(cut, self._place() if self._done else None))
+                        cut = Cut(frame, cursor.position, batch.segment.lead_in)
+                        self._journal.add_shot(ShotStart(cut, cursor.place() if cursor.frames else None))
                     if batch.segment.begins:
-                        self._end_segment(batch.segment.before)
+                        cursor.end_segment(batch.segment.before)
                     self.writer.write(result := self._colour.after(batch.result, chain.draws_faces))
                     if observe := frame_observer.get():
                         observe(result.part(0, 1), self._format.info)
-                    self._advance(batch)
+                    cursor.advance(batch)
                     if batch.segment.ends:
-                        self._end_segment(batch.segment.after)
+                        cursor.end_segment(batch.segment.after)
                 self._report(progress)
-
-    def _copy(self, span: PlannedShot, end: Boundary) -> None:
-        """Take shots from the earlier output."""
-        assert self._earlier and self._earlier.record and self._reader.seconds is not None
-        info, count = self._reader.info, end.frames - self._done
-        seconds = self._reader.seconds[span.cut.frame :][:count]
-        times = [info.start + round(time / info.time_base) * info.time_base for time in seconds.tolist()]
-        with self.watch.stage("encode"):
-            segment = self.writer.copy(self._earlier.path, times, end.ticks)
-        self.frames_copied += count
-        self._jump(end)
-        self._outcomes.merge(None)  # so no note says that an effect did nothing
-        self._outcomes.merge(dict.fromkeys(self._earlier.record.effects))
-        for start in span.earlier:
-            self._journal.add_shot(start)
-        self._journal.add(segment, replace(self._boundary(), seeks=end.seeks), _STATES_AT_KNOWN_CUT)
 
     def _build_for(self, entry: ShotEntry | None, surveys: bool = True) -> Chain:
         assert self._plan is not None
@@ -288,129 +239,21 @@ class Session:
     def _adapt(self, request: Request) -> Request:
         return prepare_still(request) if self._format.is_still else request
 
-    def _advance(self, batch: FinishedFrames) -> None:
-        self._done += len(batch.result)
-        self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
-
-    def _jump(self, boundary: Boundary) -> None:
-        self._done = boundary.frames
-        self._last_pts, self._last_checksum = Fraction(boundary.last), boundary.mark
-
     def _report(self, progress: Progress | None) -> None:
         if progress is not None:
-            progress(self._done, self.expected and max(self.expected, self._done))
-
-    def _place(self) -> Boundary:
-        """The boundary after the finished frames, without the notes, which may name files."""
-        last, seeks = str(self._last_pts), self._reader.seeks
-        return Boundary(self._done, last, self._last_checksum, seeks, self.writer.ticks)
-
-    def _boundary(self) -> Boundary:
-        notes = tuple(merge_notes([*self._earlier_notes, *self._reader.notes, *self._notes]))
-        return replace(self._place(), notes=notes, outcomes=self._outcomes.stored())
-
-    def _end_segment(self, states: States) -> None:
-        if (segment := self.writer.end_piece()) is not None:
-            self._journal.add(segment, self._boundary(), states)
-            release_memory()
-
-    def _open_reader(self, seek_to: Fraction | None) -> VideoReader:
-        settings, reading = self._settings, self._read_settings
-        start, duration = settings.start, settings.duration
-        batches = str(self._device).startswith("cuda") and not needs_planes(settings, settings.interpolate)
-        if seek_to is not None and not batches and (scan := self._cache.scan(self._source, reading)):
-            return open_scanned(scan, start, seek_to, reading, duration, settings.decoder)
-        return open_video(self._source, settings.decoder, start, duration, reading, seek_to, batches=batches)
-
-    def _open_writer(self, output: Path, stylizes: bool) -> VideoWriter:
-        settings = self._settings
-        options = WriterSettings(
-            choose_codec(output, settings),
-            settings.crf,
-            settings.overwrite or (self._earlier is not None and self._earlier.state is not None),
-            str(self._device),
-            preset=settings.preset,
-            pixel_format=settings.pixel_format,
-            stream=settings.stream,
-            encoder=settings.encoder,
-            strip_location=settings.strip_location,
-            audio=settings.audio,
-            keep_cover=not stylizes and settings.outside != "transparent",
-        )
-        info = replace(self._format.info, frames=1) if self._format.is_still else self._format.info
-        work = self._journal.for_writer()
-        return open_writer(output, info, options, start=settings.start, duration=settings.duration, work=work)
-
-    def _make_request(
-        self,
-        reader: VideoReader,
-        output: Path,
-        stylizer: Stylizer | None,
-        prestylized: PrestylizedReader | None,
-    ) -> Request:
-        format = self._format
-        needs_rgb = format.needs_rgb or (format.is_converted and not self._journal.allows("converted_to"))
-        work_folder = None if is_standard_output(output) else self._journal.folder
-        return Request(
-            self._settings,
-            (format.info.height, format.info.width),
-            self._device,
-            self.writer.depth,
-            stylizer,
-            prestylized,
-            stored=self.writer.stored if reader.stores and not needs_rgb else None,
-            output_layout=None if format.needs_rgb else self.writer.stored,
-            segment_lengths=segment_lengths(format.info.rate_hz),
-            model_cache=self._cache,
-            notes=self._notes,
-            reader=reader,
-            layer_alone=format.layer_alone,
-            pixel_aspect=float(format.info.sample_aspect),
-            outcomes=self._outcomes,
-            first_models=self._journal.resolved.get("models"),
-            colour_memory=self._journal.allows(COLOUR_MEMORY),
-            own_flicker=self._own_flicker,
-            work_folder=work_folder,
-            job_folder=self._journal.job_folder or work_folder,
-        )
-
-    def _list_resolved(self) -> dict[str, Any]:
-        info = self._format.info
-        resolved = {**self._chain.resolved, "decoder": self._reader.decoder, "encoder": self.writer.encoder}
-        if self._format.is_converted and self._chain.stored:
-            resolved["converted_to"] = "yuv420p"
-        if info.color.tone_map != "standard":
-            resolved["tone_map"] = info.color.tone_map
-        if order := self._journal.resolved.get("order", self._reader.info.order):
-            resolved["order"] = order
-        if self._format.resized:
-            resolved["output_size"] = f"{info.width}x{info.height}"
-        return resolved
-
-    def _resume(self, output: Path) -> None:
-        self._journal.record_resolved(self.resolved)
-        if self._settings.resume and not self.writer.restartable:
-            kind = f"{output.suffix} ({self.writer.encoder})"
-            self._notes.append(f"{kind} {Note.NOT_RESUMABLE}: an interrupted run starts from the beginning")
+            progress(self._cursor.frames, self.expected and max(self.expected, self._cursor.frames))
 
     @contextmanager
     def _run_chain(
         self, chain: Chain, last: int | None, stop: int | None
     ) -> Iterator[Iterator[FinishedFrames]]:
-        frames = sys.maxsize if stop is None else stop - self._done
-        clips = self._supply.take(chain.batch, frames, self._last_pts if self._done else None, last)
+        cursor = self._cursor
+        frames = sys.maxsize if stop is None else stop - cursor.frames
+        clips = self._supply.take(chain.batch, frames, cursor.last_pts if cursor.frames else None, last)
         with (
-            closing(chain.parts(clips, self._done)) as inputs,
+            closing(chain.parts(clips, cursor.frames)) as inputs,
             use_threads(chain.threads),
             chain.running(inputs, self.watch) as results,
         ):
             yield results
         self._reader.companions.close()  # each chain opens its own
-
-
-def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
-    """Resolve `--device`; with 'auto', all jobs of a batch use the same one. 'cpu' doesn't import torch."""
-    device = select_device(name)
-    if name == "auto" and (shared := share_choice(shared_folder, "device", str(device))) != str(device):
-        return select_device(shared)
-    return device

@@ -88,7 +88,7 @@ def test_a_split_run_gives_the_same_bytes(video: Path, settings: StylizeSettings
 
 
 def test_a_video_without_cuts_stays_one_part(video: Path, settings: StylizeSettings) -> None:
-    settings = replace(settings, duration=session.Fraction(9, 25))
+    settings = replace(settings, duration=Fraction(9, 25))
     stylize(video, video.with_name("whole.mp4"), settings)
     report = stylize_in_parts(video, video.with_name("parts.mp4"), settings, InlinePool())
     assert same(video.with_name("whole.mp4"), video.with_name("parts.mp4")) and report.settings["parts"] == 1

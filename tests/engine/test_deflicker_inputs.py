@@ -19,7 +19,7 @@ import scenivid
 from scenivid.cli import main
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.engine import session
+from scenivid.engine import opening, session
 from scenivid.engine.prestylized.reader import PrestylizedReader
 from scenivid.stages.colour_memory.flash_note import merge_notes, write_flash_note
 from scenivid.stages.shots import SegmentLengths
@@ -346,7 +346,7 @@ def test_a_stopped_run_of_an_earlier_release_continues_as_it_began(tmp_path, mon
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
     stylized = source if is_single else write(source.with_name("large.mkv"), pan().repeat(2, 1).repeat(2, 2))
     with monkeypatch.context() as earlier:
-        earlier.setattr(session, "has_own_flicker", lambda *_: False)
+        earlier.setattr(opening, "has_own_flicker", lambda *_: False)
         earlier.setattr(PrestylizedReader, "keep_size", lambda self, settings: settings)
         whole, _ = run(source, stylized, resume=True)
         source.with_name("out.mkv").unlink()

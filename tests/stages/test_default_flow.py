@@ -28,7 +28,7 @@ from scenivid import ModelCard, Stylizer, StylizeSettings, open_estimator, styli
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.engine import build, loading, session
+from scenivid.engine import build, loading, opening, session
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import CheckpointError
@@ -104,7 +104,7 @@ def publisher(weights: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
 def cuda(publisher: Publisher, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimulatedCuda]:
     """Runs from file to file use the simulated device, a trivial model and short segments."""
     simulation = SimulatedCuda(monkeypatch)
-    monkeypatch.setattr(session, "select_device", lambda name: "cpu" if name == "cpu" else simulation.device)
+    monkeypatch.setattr(opening, "select_device", lambda name: "cpu" if name == "cpu" else simulation.device)
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 2))
     monkeypatch.setattr(ModelCache, "open", lambda *_: Halving())
     with simulation.use():

@@ -121,7 +121,7 @@ def test_only_a_gpu_asks_for_frames_in_batches(monkeypatch, tmp_path, device, ba
         raise InputError("seen enough")
 
     monkeypatch.setattr("scenivid.engine.build.resolve_device", torch.device)
-    monkeypatch.setattr("scenivid.engine.session.open_video", opened)
+    monkeypatch.setattr("scenivid.engine.opening.open_video", opened)
     (tmp_path / "in.mp4").write_bytes(b"a film")
     with pytest.raises(InputError, match="seen enough"):
         stylize(tmp_path / "in.mp4", tmp_path / "out.mp4", StylizeSettings("aozora", device=device))

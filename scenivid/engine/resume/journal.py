@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
+from scenivid.engine.plan import COLOUR_MEMORY
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, describe_change, known_orders
 from scenivid.engine.resume.migration import migrate_journal, migrate_states
 from scenivid.engine.resume.model_files import describe_model_changes
@@ -71,6 +72,18 @@ class ShotStart:
         return cls(Cut.from_json(values["cut"]), values["boundary"] and Boundary(**values["boundary"]))
 
 
+@dataclass(frozen=True)
+class FirstChoices:
+    """What a pass may do: everything for a new output, and else only what the output began with."""
+
+    stylized_size: bool = True
+    """Whether the output takes the size of another program's frames."""
+    converted_planes: bool = True
+    """Whether a source in another pixel format is converted to YUV, rather than to RGB."""
+    colour_memory: bool = True
+    own_flicker: bool = True
+
+
 @dataclass
 class Journal:
     """The progress of one run, as saved in its work folder. A segment that was added survives a crash."""
@@ -128,9 +141,16 @@ class Journal:
         look = replace(settings.look, known_orders=known_orders(self.resolved.get("order")))
         return replace(settings, look=look)
 
-    def allows(self, choice: str) -> bool:
-        """Whether the run may add a key to `resolved`; a resumed one only if it began with that key."""
-        return not self.resolved or choice in self.resolved
+    @property
+    def first_choices(self) -> FirstChoices:
+        if not (resolved := self.resolved):
+            return FirstChoices()
+        return FirstChoices(
+            stylized_size="output_size" in resolved,
+            converted_planes="converted_to" in resolved,
+            colour_memory=COLOUR_MEMORY in resolved,
+            own_flicker="engine" not in resolved,  # with an engine, the source was read as two videos
+        )
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:
         """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""

@@ -13,7 +13,7 @@ import pytest
 from shots_clip import CUTS, LENGTHS, make_video
 from small_runs import Stop
 
-from scenivid.engine import StylizeSettings, stylize
+from scenivid.engine import StylizeSettings, opening, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.resume.work_folder import open_journal
@@ -151,8 +151,8 @@ def test_where_seeking_gives_another_frame_everything_is_decoded(
         opened.append(args[-1])
         return open_video(*args, **options)
 
-    monkeypatch.setattr(session, "open_scanned", wrong)
-    monkeypatch.setattr(session, "open_video", from_the_start)
+    monkeypatch.setattr(opening, "open_scanned", wrong)
+    monkeypatch.setattr(opening, "open_video", from_the_start)
     stylize(video, parts, resuming)
     assert len(opened) == 2 and opened[0] is not None and opened[1] is None
     assert whole.read_bytes() == parts.read_bytes()

@@ -21,6 +21,7 @@ from scenivid.engine import model_cache, session
 from scenivid.engine.people.surveyor import Surveyor
 from scenivid.engine.shots import record
 from scenivid.stages.shots import SegmentLengths
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.weights.wheel import FACES
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full")
@@ -245,14 +246,14 @@ def test_the_record_names_no_file(video, tmp_path):
 
 @pytest.mark.parametrize("passes", [1, 2])
 def test_an_update_reads_only_the_changed_shot(video, output, monkeypatch, passes):
-    frames, read = [], session.ColourConversion.read
+    frames, read = [], ColourConversion.read
 
     def count(*arguments):
         for clip in read(*arguments):
             frames.append(clip.pts[0])
             yield clip
 
-    monkeypatch.setattr(session.ColourConversion, "read", count)
+    monkeypatch.setattr(ColourConversion, "read", count)
     if passes == 1:
         stylize(video, output, BRIGHTER, update=True)
     else:  # a pool first looks for the places at which to split it
