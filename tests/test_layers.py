@@ -41,7 +41,7 @@ LEVEL = {
     "cluster": 7,
     "ui": 8,
     "training.learn": 8,
-    "cli": 8,
+    "cli": 8.5,
     "__main__": 9,
 }
 """A package may import from its own level and from those below."""

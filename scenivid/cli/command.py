@@ -12,7 +12,9 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from scenivid.cli.applicability import Rules, find_inapplicable
+from scenivid.cli import terminal
+from scenivid.engine.applicability import Arguments, Rules
+from scenivid.engine.configuration import environment_names
 from scenivid.machine.filenames import resolve_unicode_form
 
 BROKEN_PIPE = 141
@@ -21,6 +23,9 @@ _TERM_WIDTH = 30
 """Width of the option column in the help, so that the descriptions of all sections line up."""
 _HELP_ALL = "scenivid.help_all"
 """Key in the context's `meta` that records --help-all."""
+_NOTED = "scenivid.ignored"
+"""The same for the ignored options that need no further note."""
+_CONFIGURED = ParameterSource.DEFAULT_MAP, ParameterSource.ENVIRONMENT
 
 
 class Command(click.Command):
@@ -51,7 +56,8 @@ class Command(click.Command):
         self.params.append(_flag("--debug", help="Show the traceback of an error."))
         for option in self.params:
             if isinstance(option, click.Option) and option.envvar is None and option.name is not None:
-                option.envvar = _environment_names(self.name or "", option)
+                is_shared = getattr(option, "shared", False)
+                option.envvar = environment_names(self.name or "", option_name(option), is_shared)
         self._help_all = click.Option(
             ["--help-all"],
             is_flag=True,
@@ -148,15 +154,23 @@ def option_name(option: click.Option) -> str:
     return next(name.removeprefix("--") for name in option.opts if name.startswith("--"))
 
 
-def _environment_names(command: str, option: click.Option) -> list[str]:
-    """Return the variables that set an option, by precedence: SCENIVID_BATCH_STYLE, then SCENIVID_STYLE.
+def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> dict[str, Any]:
+    """Return the built-in default of each configured option that doesn't apply, and note it once.
 
-    The short form exists only for options that the stylizing commands share.
+    `files` replace the parameters of those names, for one job of a batch.
     """
-    prefixes = [f"SCENIVID_{command}"]
-    if getattr(option, "shared", False):
-        prefixes.append("SCENIVID")
-    return [f"{prefix}_{option_name(option)}".upper().replace("-", "_") for prefix in prefixes]
+    sources = {name: context.get_parameter_source(name) for name in context.params}
+    given = [name for name in sources if sources[name] is not ParameterSource.DEFAULT]
+    options = {one.name: one for one in context.command.params if sources.get(one.name) in _CONFIGURED}
+    defaults = {name: () if one.multiple else one.to_info_dict()["default"] for name, one in options.items()}
+    ignored = Arguments(context.params | files, given).reset_inapplicable(rules, defaults)
+    noted = context.meta.setdefault(_NOTED, set())
+    target = files.get("source", "this run")
+    for name in ignored:
+        if name not in noted:
+            terminal.say(f"the configured {options[name].opts[0]} is ignored: it doesn't apply to {target}")
+    noted.update(ignored)
+    return ignored
 
 
 def _flag(*names: str, help: str) -> click.Option:

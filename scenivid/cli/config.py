@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import difflib
 import logging
-import os
 from collections.abc import Mapping
 from importlib import import_module
 from pathlib import Path
@@ -24,12 +23,12 @@ import click
 
 from scenivid.cli.command import option_name
 from scenivid.cli.options import SHARED
+from scenivid.engine.configuration import read_config
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.paths import config_file, misnamed_config
-from scenivid.machine.toml import read_toml
 from scenivid.options import EMPTY_STYLE
-from scenivid.renamed import RENAMED_COMMANDS, rename_keys, without_removed_keys
+from scenivid.renamed import rename_keys
 
 _log = logging.getLogger(__name__)
 
@@ -41,14 +40,10 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
         ConfigError: the file exists but can't be read, or has an unknown option or an invalid value.
     """
     path = path or config_file()
-    try:
-        values = _upgrade(read_toml(path))
-    except OSError as exc:
-        if not os.path.lexists(path):  # also if the folder is inaccessible: HOME=/root, HOME=/dev/null
-            if advice := misnamed_config(path):
-                _log.warning("%s", advice)
-            return {}
-        raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
+    if (values := read_config(path)) is None:
+        if advice := misnamed_config(path):
+            _log.warning("%s", advice)
+        return {}
     commands = {name: import_module(f"scenivid.cli.commands.{name}").command for name in names}
     top_level = {_dashed(key): value for key, value in values.items() if not isinstance(value, dict)}
     for key in top_level:
@@ -62,17 +57,6 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
         name: _command_defaults(path, name, command, top_level, tables.get(name, {}))
         for name, command in commands.items()
     }
-
-
-def _upgrade(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Give the top-level keys and the tables today's names. A current table overrides its former one."""
-    upgraded = rename_keys(values)
-    for former, current in RENAMED_COMMANDS.items():
-        if isinstance(upgraded.get(former), dict) and isinstance(upgraded.get(current, {}), dict):
-            upgraded[current] = upgraded.pop(former) | upgraded.get(current, {})
-    if isinstance(upgraded.get("stylize"), dict):
-        upgraded["stylize"] = without_removed_keys(upgraded["stylize"])
-    return upgraded
 
 
 def _command_defaults(

@@ -19,9 +19,10 @@ from scenivid.cli.parameters import (
     NonEmptyPath,
     Seconds,
 )
+from scenivid.engine.configuration import SINGLE_VIDEO, group_onnx_options
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.resolved_style import STYLE_OPTIONS
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.options import LIVE, OPTIONS, PLAIN_STYLE, Option, options_used_in
 from scenivid.video.size import OutputSize
@@ -87,18 +88,12 @@ def setting_option(name: str, default: object = None) -> Decorator:
     )
 
 
-def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop the style and its options unless the user has set them, so that the settings fill them in."""
+def build_settings(values: Mapping[str, Any]) -> StylizeSettings:
+    """Resolve the values of options. The style fills in those of its own that the user hasn't set."""
     context = click.get_current_context(silent=True)
-    return {
-        name: value
-        for name, value in values.items()
-        if not (
-            context
-            and name in ("style", *STYLE_OPTIONS)
-            and context.get_parameter_source(name) is ParameterSource.DEFAULT
-        )
-    }
+    sources = {name: context and context.get_parameter_source(name) for name in ("style", *STYLE_OPTIONS)}
+    unset = [name for name in sources if sources[name] is ParameterSource.DEFAULT]
+    return merge_settings(None, group_onnx_options({name: values[name] for name in values.keys() - unset}))
 
 
 def _parameter_type(option: Option) -> click.ParamType[Any] | None:
@@ -153,9 +148,7 @@ _PROGRESS = {
         "--log-file", type=click.Path(path_type=Path, dir_okay=False), expose_value=False,
         callback=_log_file, help="Append all messages to this file, with timestamps."),
 }  # fmt: skip
-_SINGLE_VIDEO = ("start", "duration", "end", "stream")
-"""Settings that apply to a single video, and therefore not to `batch`."""
-_STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
+_STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in SINGLE_VIDEO} | {
     "character": click.option(
         "--character", type=CheckedText("choices", parse_character), multiple=True,
         metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",

@@ -143,33 +143,6 @@ def _keyframe_hint(report: Report) -> str:
     return f"; least certain at frame {uncertain.frame}: to paint it, export it with `{command}`"
 
 
-def default_output(source: Path, style: str, codec: str | None) -> Path:
-    """Return the default output path, NAME-STYLE next to the source, with a suffix for its type and `codec`.
-
-    Raises:
-        click.UsageError: the source is a pipe, which has no name.
-    """
-    from scenivid.video.container import is_pipe
-    from scenivid.video.formats import STILL_SUFFIXES
-    from scenivid.video.patterns import is_pattern
-    from scenivid.video.writing.encoding.codecs import CODECS
-
-    if is_pipe(source):
-        raise click.UsageError("OUTPUT is required when INPUT is a pipe: give a file name, or - for stdout")
-    if is_pattern(source):
-        source = source.parent
-    if source.name in ("", ".."):
-        source = source.resolve()
-    name, suffix = (source.name, "") if source.is_dir() else (source.stem, source.suffix.lower())
-    if codec is not None:
-        suffix = CODECS[codec].suffixes[0]
-    elif suffix in (".heic", ".heif", ".avif"):  # can be read, but not written
-        suffix = ".png"
-    elif suffix not in (*STILL_SUFFIXES, ".gif", ".apng"):
-        suffix = ".mp4"
-    return source.parent / f"{name}-{Path(style).stem}{suffix}"
-
-
 def with_forecast(
     progress: ProgressCallback,
     source: Path,

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
+from scenivid.engine.configuration import add_configured
 from scenivid.engine.keywords import check_keywords, check_toml_value, convert_rates, convert_times
 from scenivid.engine.people.face_point import check_characters, check_face_points, resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
@@ -156,8 +157,16 @@ class StylizeSettings(SettingsFields):
         )
 
 
-def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any]) -> StylizeSettings:
-    """Return `settings`, or the defaults, with keyword arguments in place of their fields.
+def merge_settings(
+    settings: StylizeSettings | None, options: Mapping[str, Any], files: tuple[Path, Path] | None = None
+) -> StylizeSettings:
+    """Resolve the settings of any interface, or of a shot's entry. This is where their layers meet.
+
+    Precedence: `options`, the environment, config.toml, `settings`, the style file, the defaults.
+
+    Args:
+        files: the source and the output of a job that gets the configured defaults. Python gets none, and the
+            command line has looked them up with its other options.
 
     Raises:
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
@@ -173,6 +182,8 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
             advice = "pass the result of scenivid.keyframe_settings as the settings"
             raise TypeError(f"unknown setting {name!r}; {advice}")
     check_keywords(options, known, "StylizeSettings")
+    if files is not None:
+        options = add_configured(options, *files)
     if settings is None:
         return StylizeSettings(**options)
     if not options:
@@ -192,11 +203,11 @@ def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
     """
     clock = FrameClock(source, settings.reading)
     start, duration = clock.span(settings.start, settings.duration, settings.end)
-    keep_face = resolve_points(settings.keep_face, clock)
-    character = resolve_points(settings.character, clock)
-    return replace(
-        settings, start=start, duration=duration, end=None, keep_face=keep_face, character=character
-    )
+    times: dict[str, Any] = {"start": start, "duration": duration, "end": None}
+    times["keep_face"] = resolve_points(settings.keep_face, clock) or None
+    times["character"] = resolve_points(settings.character, clock) or None
+    is_resolved = all(repr(getattr(settings, name)) == repr(times[name]) for name in times)  # also in type
+    return settings if is_resolved else replace(settings, **times)
 
 
 def with_keyframes(settings: StylizeSettings, cache: Path, background: str | None = None) -> StylizeSettings:

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, fields, make_dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
-from scenivid.cli.job_settings import resolve_settings
+from pydantic import BaseModel, Field, ValidationError
+
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import default_style, find_unwanted_effects
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
-from scenivid.engine.settings import StylizeSettings, check_options, resolve_times
+from scenivid.engine.settings import StylizeSettings, check_options, merge_settings, resolve_times
 from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError
+from scenivid.machine.arguments import is_number
 from scenivid.machine.shell import format_command
 from scenivid.options import LOOK_OPTIONS, OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
@@ -48,6 +50,7 @@ _ALWAYS_SET = ("strength", "consistency", "inference_size")
 """The options of a style that can't be None."""
 _UPLOAD_OPTIONS = ("sky", "mask", "like")
 _MAX_KEYFRAMES = 200
+_Keyframe = Annotated[str, Field(pattern=rf"^{UPLOAD}[^@]*(@[0-9]{{1,6}}(\.[0-9]{{1,20}})?s?)?$")]
 _VIDEO = Path("video.mp4")
 """Stands for a source or an output where only its kind matters."""
 Files = Mapping[str, Path]
@@ -60,6 +63,29 @@ else:
     _StyleOptions = make_dataclass(
         "_StyleOptions", [(name, Any, None) for name in STYLE_OPTIONS], frozen=True
     )
+
+
+def _one_of(words: Collection[str]) -> Any:
+    return Field(pattern=f"^({'|'.join(words)})$", description=f"one of {', '.join(words)}")
+
+
+class _Limits(BaseModel, strict=True, from_attributes=True):
+    """What a request may hold, beyond the limits of the settings. A description completes "… must be"."""
+
+    painted: Sequence[_Keyframe] | None = Field(
+        min_length=1,
+        max_length=_MAX_KEYFRAMES,
+        description=f"a list of 1 to {_MAX_KEYFRAMES} uploads, with any time in seconds, as in upload:…@1.5",
+    )
+    over: str | None = Field(description="the name of a style")
+    propagation: str | None = _one_of(PROPAGATIONS)
+    sky: str | None = Field(
+        pattern=f"^({'|'.join(SKIES)})$|^{UPLOAD}", description=f"one of {', '.join(SKIES)}, or an upload"
+    )
+    mask: str | None = Field(pattern=f"^{UPLOAD}", description="an upload")
+    like: str | None = Field(pattern=f"^{UPLOAD}", description="an upload")
+    twos: bool | None = Field(description="true or false")
+    format: str | None = _one_of(FORMATS)
 
 
 @dataclass(frozen=True)
@@ -106,30 +132,23 @@ class Choices(_StyleOptions):
     outside: str | None = None
 
     def __post_init__(self) -> None:
-        if self.painted is not None:
-            object.__setattr__(self, "painted", _check_keyframes(self.painted))
-            object.__setattr__(self, "style", PAINTED)
-        if self.over is not None and not (self.painted and isinstance(self.over, str)):
+        try:
+            _Limits.model_validate(self)
+        except ValidationError as exc:
+            name = str(exc.errors()[0]["loc"][0])
+            allowed = _Limits.model_fields[name].description
+            raise ConfigError(f"{name} must be {allowed}, got {getattr(self, name)!r}") from exc
+        if self.painted:
+            vars(self).update(painted=tuple(self.painted), style=PAINTED)
+        elif self.over is not None:
             raise ConfigError("over names the style below transparent keyframes, so it needs painted")
-        if self.propagation not in (None, *PROPAGATIONS):
-            known = ", ".join(PROPAGATIONS)
-            raise ConfigError(f"propagation must be one of {known}, got {self.propagation!r}")
-        if self.propagation and not self.painted:
+        elif self.propagation:
             raise ConfigError("propagation says how keyframes are moved, so it needs painted")
-        if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
-            raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
-        for name in "mask", "like":
-            if not ((value := getattr(self, name)) is None or _is_upload(value)):
-                raise ConfigError(f"{name} must be an upload, got {value!r}")
-        if not (self.twos is None or isinstance(self.twos, bool)):
-            raise ConfigError(f"twos must be true or false, got {self.twos!r}")
         check_options(self)
         object.__setattr__(self, "keep_face", self._add_times(check_face_points(self.keep_face)))
         object.__setattr__(self, "character", self._add_times(check_characters(self.character)))
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
-        if self.format is not None and self.format not in [*FORMATS]:
-            raise ConfigError(f"format must be one of {', '.join(FORMATS)}, got {self.format!r}")
         if self.shots is not None:
             object.__setattr__(self, "shots", check_entries(self.shots))
 
@@ -247,21 +266,27 @@ class Choices(_StyleOptions):
         arguments += ["--style", self.over] if self.over else []
         arguments += ["--propagation", self.propagation] if self.propagation else []
         arguments += ["--shots", shots] if self.shots else []
-        for field in fields(self)[1:]:
-            value = str(files[field.name]) if field.name in files else getattr(self, field.name)
-            needed = field.name in STYLE_OPTIONS or value != field.default
-            if field.name in OPTIONS and field.name != "shots" and value is not None and needed:
-                flag = field.name.replace("_", "-")
-                if isinstance(value, bool):
-                    arguments.append(f"--{flag}" if value else f"--no-{flag}")
-                else:
-                    arguments += [f"--{flag}", format_value(value)]
+        for name, value in self._list_options(files).items():
+            flag = name.replace("_", "-")
+            if isinstance(value, bool):
+                arguments.append(f"--{flag}" if value else f"--no-{flag}")
+            else:
+                arguments += [f"--{flag}", format_value(value)]
         for point in self.keep_face or ():
             arguments += ["--keep-face", point]
         for character in self.character or ():
             arguments += ["--character", character]
         codec = FORMATS[self.output_format(still)][1]
         return arguments + (["--codec", codec] if codec else [])
+
+    def _list_options(self, files: Files) -> dict[str, Any]:
+        """The single values that override config.toml, apart from the style."""
+        return {
+            field.name: str(files.get(field.name, "")) or value
+            for field in fields(self)[1:]
+            if field.name in OPTIONS and (value := getattr(self, field.name)) is not None
+            if field.name in STYLE_OPTIONS or value != field.default
+        }
 
     def command(self, source: str, output: str, still: bool, files: Files = NO_FILES) -> str:
         """Return the shell command that gives the same result in a terminal."""
@@ -276,10 +301,14 @@ class Choices(_StyleOptions):
         Raises:
             ConfigError: config.toml or an environment variable is invalid.
         """
-        arguments = replace(self, format=None, hdr="sdr", shots=None).arguments(False, files=files)
-        settings = resolve_settings([*arguments, "--device", device, "--", str(source), str(output)])
-        settings = settings if source is _VIDEO else resolve_times(source, settings)
-        return replace(settings, style=self.over or self.style, outside="keep")
+        options = self._list_options(files) | {"device": device, "hdr": "sdr", "outside": "keep"}
+        for name, value in options.items():
+            if is_number(value):  # the job gets it with this precision
+                options[name] = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)
+        points = {"keep_face": self.keep_face, "character": self.character}
+        options |= {name: value for name, value in points.items() if value}
+        settings = merge_settings(None, options | {"style": self.over or self.style}, (source, output))
+        return settings if source is _VIDEO else resolve_times(source, settings)
 
     def settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO
@@ -300,7 +329,7 @@ SHOT_OPTIONS = tuple(field.name for field in fields(Choices) if field.name in LO
 
 def configured_settings(style: str | None = None) -> StylizeSettings:
     """The settings of a job with no option but its style; `ConfigError` if the configuration is invalid."""
-    return resolve_settings([*(["--style", style] if style else []), "--", str(_VIDEO), str(_VIDEO)])
+    return merge_settings(None, {"style": style} if style else {}, (_VIDEO, _VIDEO))
 
 
 def configured_style() -> str | None:
@@ -352,13 +381,3 @@ def exact_time(value: float | None) -> Fraction | None:
 
 def _is_upload(value: object) -> bool:
     return isinstance(value, str) and value.startswith(UPLOAD)
-
-
-def _check_keyframes(painted: object) -> tuple[str, ...]:
-    names = tuple(painted) if isinstance(painted, list | tuple) else ()
-    if not (0 < len(names) <= _MAX_KEYFRAMES and all(map(_is_upload, names))):
-        raise ConfigError(f"painted must be a list of 1 to {_MAX_KEYFRAMES} uploads, got {painted!r}")
-    for name in names:
-        if not re.fullmatch(r"[^@]*(@\d{1,6}(\.\d{1,20})?s?)?", name, re.ASCII):
-            raise ConfigError(f"a keyframe's time must be in seconds, as in upload:…@1.5, got {name!r}")
-    return names

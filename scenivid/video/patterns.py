@@ -8,6 +8,7 @@ from pathlib import Path
 
 from scenivid.machine import atomic
 from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.writing.encoding.codecs import CODECS
 
 _NUMBER = re.compile(r"%0?(\d*)d")
 
@@ -37,6 +38,22 @@ def is_numbered(output: Path) -> bool:
 def numbered_name(output: Path, number: int) -> str:
     """The file name that the pattern `output` gives the frame with this number."""
     return _NUMBER.sub(lambda match: str(number).zfill(int(match[1] or 0)), output.name)
+
+
+def default_output(source: Path, style: str, codec: str | None) -> Path:
+    """Return NAME-STYLE next to the source, with a suffix for its type and `codec`."""
+    if is_pattern(source):
+        source = source.parent
+    if source.name in ("", ".."):
+        source = source.resolve()
+    name, suffix = (source.name, "") if source.is_dir() else (source.stem, source.suffix.lower())
+    if codec is not None:
+        suffix = CODECS[codec].suffixes[0]
+    elif suffix in (".heic", ".heif", ".avif"):  # can be read, but not written
+        suffix = ".png"
+    elif suffix not in (*STILL_SUFFIXES, ".gif", ".apng"):
+        suffix = ".mp4"
+    return source.parent / f"{name}-{Path(style).stem}{suffix}"
 
 
 def check_output(output: Path, source: Path, overwrite: bool) -> Path:

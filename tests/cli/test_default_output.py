@@ -6,7 +6,7 @@ import pytest
 from small_runs import make_clip
 
 from scenivid.cli import main
-from scenivid.cli.render import default_output
+from scenivid.video.patterns import default_output
 
 
 @pytest.mark.parametrize(

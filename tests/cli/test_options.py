@@ -5,18 +5,23 @@ from __future__ import annotations
 import json
 from dataclasses import fields, replace
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
 
 import click
 import pytest
 
-from scenivid.cli.applicability import STYLE_RULES, find_inapplicable
+from scenivid.cli.command import find_inapplicable
 from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.cli.config import read_defaults
 from scenivid.effects.settings import Effects
 from scenivid.engine import StylizeSettings
+from scenivid.engine.applicability import STYLE_RULES
+from scenivid.engine.configuration import SINGLE_VIDEO
 from scenivid.engine.resolved_style import STYLE_OPTIONS
+from scenivid.engine.settings import merge_settings
 from scenivid.errors import ConfigError
+from scenivid.machine.paths import config_file
 from scenivid.motion.estimators import ESTIMATORS
 from scenivid.options import OPTIONS
 from scenivid.stages.analyse.frame_selection import MAX_INTERVAL
@@ -125,6 +130,27 @@ def test_an_option_has_the_same_value_and_type_in_every_interface(name, flag, tm
             with pytest.raises(ConfigError, match="unknown option"):
                 Choices.from_json({key: value})
     assert [repr(getattr(settings, key)) for settings in results] == [repr(expected)] * len(results)
+
+
+@pytest.mark.parametrize("name", [*OPTIONS, "character", "keep_face", "update", "onnx_range"])
+@pytest.mark.parametrize("origin", ["top level", "table", "variable"])
+def test_the_web_ui_and_the_command_line_read_a_default_alike(name, origin, clip, own_home, monkeypatch):
+    (file := clip.with_name("image.png")).touch()
+    others = {"character": "design=soft", "keep_face": "1%,2%", "update": True, "onnx_range": "unit"}
+    written = others.get(name) or _example(name, file)[0]
+    is_shared = name not in SINGLE_VIDEO
+    if origin == "variable":
+        monkeypatch.setenv(f"SCENIVID_{name if is_shared else f'stylize_{name}'}".upper(), str(written))
+    else:
+        table = "" if origin == "top level" and is_shared else "[stylize]"
+        config_file().parent.mkdir(parents=True, exist_ok=True)
+        config_file().write_text(f"{table}\n{name} = {json.dumps(written)}")
+    runs = []
+    monkeypatch.setattr("scenivid.cli.commands.stylize.render_video", lambda *run, **_: runs.append(run[2]))
+    defaults = read_defaults({"stylize": None}).get("stylize")
+    with command.make_context("stylize", [str(clip), "out.mp4"], default_map=defaults) as context:
+        command.invoke(context)
+    assert list(map(repr, runs)) == [repr(merge_settings(None, {}, (clip, Path("out.mp4"))))]
 
 
 def test_every_style_option_works_in_style_files_and_over_http():

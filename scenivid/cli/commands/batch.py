@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import FILE_RULES, STYLE_RULES, find_inapplicable, not_with
-from scenivid.cli.command import Command
+from scenivid.cli.command import Command, find_inapplicable
 from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.options import VIDEO_HEADINGS, progress_options, stylize_options
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import ProgressCallback, progress_display
 from scenivid.cli.stopping import resume_hint
 from scenivid.cli.workers import open_pool, worker_options
+from scenivid.engine.applicability import FILE_RULES, STYLE_RULES, not_with
 from scenivid.errors import count_noun
 from scenivid.progress import Meter, ParallelMeter
 

@@ -12,10 +12,10 @@ from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
+    build_settings,
     json_option,
     setting_option,
     shared_options,
-    without_style_defaults,
 )
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.machine import atomic
@@ -57,12 +57,12 @@ def command(
 ) -> None:
     """Benchmark each stage and whole runs from 640x360 to 3840x2160, and the machine's peak FLOP/s."""
     from scenivid.cli.bench.measure import bench, plot
-    from scenivid.engine.settings import StylizeSettings
+    from scenivid.engine.settings import merge_settings
     from scenivid.machine.processor import Processor
     from scenivid.progress import describe_duration
 
-    privacy = without_style_defaults({"face_recognition": options.pop("face_recognition")})
-    settings = StylizeSettings(**options, **privacy)
+    privacy = build_settings({"face_recognition": options.pop("face_recognition")})
+    settings = merge_settings(privacy, options)
     result = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
     if plot_path is not None:
         atomic.write_file(plot_path, plot(result))

@@ -8,11 +8,11 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import SPAN_RULES, Rules, has_images, not_with, only_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
 from scenivid.cli.progress import progress_display
+from scenivid.engine.applicability import SPAN_RULES, Rules, has_images, not_with, only_with
 from scenivid.errors import ConfigError
 from scenivid.progress import Meter
 

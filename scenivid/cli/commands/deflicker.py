@@ -9,12 +9,12 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from scenivid.cli.applicability import FILE_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import VIDEO_HEADINGS, progress_options, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath
 from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
+from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 
 EXAMPLES = ("scenivid deflicker examples/clip.mp4 -o out.mp4",)
 _COMMON = "output consistency painted-fps finish unchecked start duration codec crf resume overwrite"

@@ -12,11 +12,11 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import SPAN_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+from scenivid.engine.applicability import SPAN_RULES, STYLE_RULES
 from scenivid.machine.out_of_memory import explain_out_of_memory
 from scenivid.machine.pip import install_command
 

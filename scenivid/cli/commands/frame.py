@@ -10,7 +10,6 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import SPAN_RULES, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
@@ -21,6 +20,7 @@ from scenivid.cli.options import (
 )
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+from scenivid.engine.applicability import SPAN_RULES, not_with
 from scenivid.errors import count_noun
 from scenivid.machine.times import Time
 from scenivid.options import MAX_SUGGESTED

@@ -10,12 +10,12 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import STYLE_RULES
 from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.options import VIDEO_HEADINGS, json_option, live_options, setting_option
 from scenivid.cli.parameters import FiniteRange, Seconds
+from scenivid.engine.applicability import STYLE_RULES
 from scenivid.errors import count_noun
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.times import FrameCount, Time

@@ -9,10 +9,10 @@ from typing import Any
 
 import click
 
-from scenivid.cli.applicability import has_images
 from scenivid.cli.command import Command
-from scenivid.cli.options import json_option, shared_options, without_style_defaults
+from scenivid.cli.options import build_settings, json_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath
+from scenivid.engine.applicability import has_images
 
 _HEADER = """\
 # Add options to an entry, such as style = "scene" or exposure = 0.5, and pass this file to
@@ -30,10 +30,9 @@ _HEADER = """\
 @json_option
 def command(source: Path, as_json: bool, **options: Any) -> None:
     """List the shots of a video or an image sequence, as a file for `scenivid stylize --shots`."""
-    from scenivid.engine import StylizeSettings
     from scenivid.engine.shots.detection import find_shots
 
-    shots = find_shots(source, StylizeSettings(**without_style_defaults(options)))
+    shots = find_shots(source, build_settings(options))
     if as_json:
         click.echo(json.dumps({"shots": [{"at": shot.at, **asdict(shot)} for shot in shots]}))
         return

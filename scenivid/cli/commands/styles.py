@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
+    build_settings,
     json_option,
     progress_options,
     setting_option,
     shared_options,
-    without_style_defaults,
 )
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+from scenivid.engine.applicability import not_with
 from scenivid.machine.out_of_memory import explain_out_of_memory
 from scenivid.options import DEFAULT_STYLE
 
@@ -219,12 +219,10 @@ _SHEET_HEADINGS = {
 @setting_option("overwrite")
 def sheet(source: Path, output: Path, **options: Any) -> None:
     """Write a contact sheet that shows an image or a video frame in every style."""
-    from scenivid.engine.settings import StylizeSettings
     from scenivid.style_tools.sheet import SheetSettings, sheet
 
     values = {name: options.pop(name) for name in ("strength", "ink", "face_recognition", "device")}
-    settings = StylizeSettings(**without_style_defaults(values))
-    names = sheet(source, output, SheetSettings(look=settings, **options))
+    names = sheet(source, output, SheetSettings(look=build_settings(values), **options))
     terminal.out(f"{output}: {', '.join(names)}")
 
 

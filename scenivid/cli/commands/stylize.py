@@ -10,18 +10,18 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import FILE_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     VIDEO_HEADINGS,
+    build_settings,
     progress_options,
     setting_option,
     stylize_options,
-    without_style_defaults,
 )
 from scenivid.cli.parameters import NonEmptyPath
-from scenivid.cli.render import default_output, render_video
+from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
+from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 from scenivid.errors import ConfigError
 from scenivid.options import PROPAGATIONS
 
@@ -118,7 +118,11 @@ def _name_output(source: Path, settings: Any, is_painted: bool) -> tuple[Path, A
     from scenivid.engine.alpha_format import keep_transparency
     from scenivid.engine.resume.migration import FORMER_DEFAULTS
     from scenivid.engine.resume.work_folder import interrupted_fingerprint
+    from scenivid.video.container import is_pipe
+    from scenivid.video.patterns import default_output
 
+    if is_pipe(source):
+        raise click.UsageError("OUTPUT is required when INPUT is a pipe: give a file name, or - for stdout")
     styles = ["painted" if is_painted else settings.style]
     if settings.look.is_default and not is_painted:
         styles += FORMER_DEFAULTS
@@ -160,19 +164,3 @@ def settings_from(options: dict[str, Any]) -> Any:
     if settings.character and settings.faces != "anime":
         raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
     return settings
-
-
-def build_settings(options: dict[str, Any]) -> Any:
-    """Build the engine's settings from the values of the shared options."""
-    from scenivid.engine import StylizeSettings
-    from scenivid.styles.onnx.options import OnnxOptions
-
-    values = without_style_defaults(options)
-    onnx = OnnxOptions(
-        layout=values.pop("onnx_layout"),
-        value_range=values.pop("onnx_range"),
-        output_range=values.pop("onnx_output_range"),
-        channels=values.pop("onnx_channels"),
-        tensorrt=values.pop("onnx_tensorrt"),
-    )
-    return StylizeSettings(**values, onnx=onnx)

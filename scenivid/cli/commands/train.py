@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import Rule, Rules, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, progress_options
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import show_progress
+from scenivid.engine.applicability import Rule, Rules, not_with
 
 if TYPE_CHECKING:
     from scenivid.training.run.loop import Progress

@@ -8,9 +8,9 @@ from functools import partial
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import json_option, shared_options
+from scenivid.engine.applicability import not_with
 
 _COMMERCIAL = {
     True: "commercial use is allowed",

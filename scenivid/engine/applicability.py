@@ -6,74 +6,53 @@ is a mistake, which the command or the engine reports.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path
 from typing import Any
 
-import click
-from click.core import ParameterSource
-
-from scenivid.cli import terminal
+from scenivid.engine.keywords import check_toml_value
 from scenivid.engine.people.face_point import parse_character
-from scenivid.engine.settings import StylizeSettings
-
-IGNORED = "scenivid.ignored"
-"""Key in the context's `meta` of the names of the ignored options that need no further note."""
-_CONFIGURED = ParameterSource.DEFAULT_MAP, ParameterSource.ENVIRONMENT
+from scenivid.engine.resolved_style import ResolvedStyle, resolve_style
+from scenivid.options import SettingsFields
+from scenivid.styles.names import canonical_name
 
 
 @dataclass
 class Arguments:
     """The values of a command's parameters, by their Python names."""
 
-    context: click.Context
     values: dict[str, Any]
+    given: Container[str]
+    """The names of those that the user has set or configured."""
 
     def __getitem__(self, name: str) -> Any:
         """None if the command has no such parameter."""
         return self.values.get(name)
 
     @cached_property
-    def style(self) -> StylizeSettings:
-        """The settings of the style alone."""
-        return StylizeSettings(self["style"] or "none")
+    def style(self) -> ResolvedStyle:
+        return resolve_style(canonical_name(self["style"] or "none"), check_toml_value)
 
     def style_option(self, name: str) -> Any:
         """The user's value of an option, or else the style's."""
-        is_unset = self.context.get_parameter_source(name) in (None, ParameterSource.DEFAULT)
-        return getattr(self.style, name) if is_unset else self[name]
+        return (
+            self[name] if name in self.given else self.style.options.get(name, getattr(SettingsFields, name))
+        )
+
+    def reset_inapplicable(self, rules: Rules, defaults: Mapping[str, Any]) -> dict[str, Any]:
+        """Reset and return what doesn't apply. `defaults` are the built-in values of configured options."""
+        ignored = {}
+        for name, applies in rules.items():
+            if name in defaults and self[name] != defaults[name] and not applies(self):
+                ignored[name] = self.values[name] = defaults[name]
+        return ignored
 
 
 Rule = Callable[[Arguments], object]
 """Returns whether an option applies."""
 Rules = Mapping[str, Rule]
 """By parameter name. Each rule sees the values that the earlier ones have left."""
-
-
-def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> dict[str, Any]:
-    """Return the built-in default of each configured option that doesn't apply, and note it once.
-
-    `files` replace the parameters of those names, for one job of a batch.
-    """
-    arguments = Arguments(context, context.params | files)
-    options = {option.name: option for option in context.command.params}
-    noted = context.meta.setdefault(IGNORED, set())
-    defaults = {}
-    for name, applies in rules.items():
-        if context.get_parameter_source(name) not in _CONFIGURED:
-            continue
-        option = options[name]
-        default = () if option.multiple else option.to_info_dict()["default"]
-        if arguments[name] == default or applies(arguments):
-            continue
-        defaults[name] = arguments.values[name] = default
-        if name not in noted:
-            noted.add(name)
-            target = files.get("source", "this run")
-            terminal.say(f"the configured {option.opts[0]} is ignored: it doesn't apply to {target}")
-    return defaults
 
 
 def only_with(name: str) -> Rule:
@@ -99,7 +78,7 @@ def has_images(*names: str) -> Rule:
 
 
 def _is_onnx(arguments: Arguments) -> bool:
-    return arguments.style.model.lower().endswith(".onnx")
+    return arguments.style.file.base.lower().endswith(".onnx")
 
 
 def _draws_characters(arguments: Arguments) -> bool:
@@ -127,7 +106,7 @@ def _is_moving(arguments: Arguments) -> bool:
 
 def _output_takes(name: str) -> Rule:
     def applies(arguments: Arguments) -> bool:
-        from scenivid.cli.render import default_output
+        from scenivid.video.patterns import default_output
         from scenivid.video.writing.writer import supported_options
 
         codec = arguments["codec"]
