@@ -14,6 +14,7 @@ import sys
 from collections.abc import Mapping
 from functools import cache
 from importlib import import_module
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -25,10 +26,34 @@ from scenivid.errors import RESTART_ADVICE, CheckpointError
 from scenivid.machine.lazy import torch
 
 _HEADER_KEY = "structure"
-_ROOT = Path(__file__).parents[3]
+STATE_CLASSES = {
+    "Adaptation": "anime.drawing.exposure",
+    "Character": "anime.faces.character",
+    "DeflickerState": "stages.deflicker.tensors",
+    "DrawingHistory": "stages.flatten",
+    "FaceView": "anime.survey",
+    "GuardState": "stages.stylize.guard",
+    "MatteTrack": "stages.matte.tracking",
+    "Moments": "styles.translator.norms",
+    "Observation": "stages.colour_memory.history",
+    "OverlayTrack": "stages.overlays.tracking",
+    "PaletteState": "stages.stylize.palette_transfer",
+    "PersonsState": "stages.persons.stage",
+    "PetLook": "effects.pets",
+    "PetTracks": "perception.pets.tracking",
+    "Planes": "imaging.planes",
+    "RecentLight": "stages.colour_memory.light_response",
+    "SharedCast": "anime.shared_cast",
+    "ShotState": "engine.shot_state",
+    "SkyState": "effects.sky.layer",
+    "Survey": "anime.survey",
+    "TextureState": "effects.textures.layer",
+    "TransitionDetector": "stages.analyse.transitions",
+    "_SmoothedMoments": "styles.translator.stylizer",
+}
+"""Registers the outermost dataclass of each state with its module, which imports those inside it."""
 _PACKAGES = ("anime", "effects", "engine", "imaging", "motion", "perception", "stages", "styles")
 """The packages whose dataclasses a state may hold."""
-_DATACLASS = re.compile(r"^@dataclass.*\nclass (\w+)", re.MULTILINE)
 _RENAMED_CLASSES = {
     "Carry": "TextureState",
     "Layout": "SkyLayout",
@@ -128,29 +153,24 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
         return {key: _unpack(item, tensors) for key, item in value["mapping"]}
     if value["class"] in _DROPPED_CLASSES:
         return None
-    fields = {key: _unpack(item, tensors) for key, item in value["fields"].items()}
     name = re.split(r"[.:]", value["class"])[-1]  # earlier releases stored its module too
-    fields.pop(_DROPPED_FIELDS.get(name), None)
-    return _find_class(name, set(fields))(**fields)
-
-
-def _find_class(name: str, keys: set[str]) -> type[Any]:
-    """Find a dataclass by its name and its fields. A crafted file can name nothing but one of ours."""
-    for current in name, _RENAMED_CLASSES.get(name, ""):
-        for module in _index_dataclasses().get(current, ()):
-            cls: type[Any] = getattr(import_module(module), current)
-            if keys <= {item.name for item in dataclasses.fields(cls)}:
-                return cls
-    raise ValueError(f"no class {name} has the fields {', '.join(sorted(keys))}")
+    keys = frozenset(value["fields"]) - {_DROPPED_FIELDS.get(name)}
+    cls = _find_class(name, keys)
+    return cls(**{key: _unpack(value["fields"][key], tensors) for key in keys})
 
 
 @cache
-def _index_dataclasses() -> dict[str, list[str]]:
-    """List the modules that define a dataclass of each name. Importing them all would load PyTorch."""
-    modules: dict[str, list[str]] = {}
-    for package in _PACKAGES:
-        for file in sorted((_ROOT / "scenivid" / package).rglob("*.py")):
-            module = ".".join(file.relative_to(_ROOT).with_suffix("").parts)
-            for name in _DATACLASS.findall(file.read_text(encoding="utf-8")):
-                modules.setdefault(name, []).append(module)
-    return modules
+def _find_class(stored: str, keys: frozenset[str]) -> type[Any]:
+    """Find a dataclass by its name and its fields. A crafted file can name nothing but one of ours."""
+    names = stored, _RENAMED_CLASSES.get(stored, stored)
+    for needed in names, STATE_CLASSES:  # all modules are the last resort, since some import PyTorch
+        for name in STATE_CLASSES.keys() & needed:
+            import_module(f"scenivid.{STATE_CLASSES[name]}")
+        prefixes = tuple(f"scenivid.{package}." for package in _PACKAGES)
+        modules = sorted(module for module in sys.modules.copy() if module.startswith(prefixes))
+        for name, module in product(names, modules):
+            cls: Any = vars(sys.modules[module]).get(name)
+            is_ours = isinstance(cls, type) and dataclasses.is_dataclass(cls) and cls.__module__ == module
+            if is_ours and keys <= {item.name for item in dataclasses.fields(cls)}:
+                return cls
+    raise ValueError(f"no class {stored} has the fields {', '.join(sorted(keys))}")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import pkgutil
-import shutil
 import subprocess
 import sys
 from dataclasses import fields, is_dataclass
@@ -16,11 +15,11 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-import scenivid
 from scenivid.engine.resume import states as states_file
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.errors import CheckpointError
 from scenivid.motion.handover import Handover
+from scenivid.stages.analyse.transitions import TransitionDetector
 from scenivid.stages.matte.tracking import MatteTrack
 from scenivid.styles.translator.layerwise import Moments
 
@@ -71,16 +70,19 @@ def test_damage_and_absence_are_clear_errors(tmp_path: Path) -> None:
             load_states(tmp_path / name)
 
 
-def test_a_state_opens_after_its_class_has_moved(tmp_path):
-    """The file is read by a copy of the package in which the class's module has another name."""
-    save_states(Handover(), tmp_path / "s")
+def test_a_new_process_opens_a_state_without_pytorch(tmp_path):
+    """The file names no module, so a class can move. The one inside isn't registered."""
+    save_states(TransitionDetector(handover=Handover()), tmp_path / "s")
     assert b"scenivid" not in (tmp_path / "s").read_bytes()
-    ignored = shutil.ignore_patterns("weights", "__pycache__", "ui")
-    package = shutil.copytree(Path(scenivid.__file__).parent, tmp_path / "scenivid", ignore=ignored)
-    (package / "motion" / "handover.py").rename(package / "stages" / "moved.py")
-    code = "from scenivid.engine.resume.states import load_states; print(type(load_states('s')).__module__)"
+    code = "import sys; from scenivid.engine.resume.states import load_states;"
+    code += "print(type(load_states('s').handover).__name__, 'torch' in sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True)
-    assert done.stdout.strip() == "scenivid.stages.moved", done.stderr
+    assert done.stdout.strip() == "Handover False", done.stderr
+
+
+def test_each_registered_class_is_in_its_module():
+    for name, module in states_file.STATE_CLASSES.items():
+        assert getattr(import_module(f"scenivid.{module}"), name).__module__ == f"scenivid.{module}"
 
 
 @pytest.mark.parametrize("name", ["scenivid.motion.handover.Handover", "scenivid.former.place:Handover"])
@@ -108,7 +110,10 @@ def test_every_dataclass_is_found_by_its_name_and_its_fields():
         for found in pkgutil.walk_packages(path, f"scenivid.{package}."):
             for cls in vars(import_module(found.name)).values():
                 if isinstance(cls, type) and is_dataclass(cls) and cls.__module__ == found.name:
-                    assert states_file._find_class(cls.__name__, {one.name for one in fields(cls)}) is cls
+                    assert (
+                        states_file._find_class(cls.__name__, frozenset(one.name for one in fields(cls)))
+                        is cls
+                    )
 
 
 @pytest.mark.parametrize("kind", [float, np.float32, np.float64, int, np.int64, bool, np.bool_])
