@@ -31,7 +31,7 @@ VALUES = {
     "lut": ["{lut}"],
     "sky": [*SKIES, "{image}"],
     "mask": ["{mask}"],
-    "size": ["source", "144p", "192x192", "150%"],
+    "size": ["source", "144p", "192x192", "250%"],
     "keep_face": ["50%,40%"],
     "character": ["skin=#8D5A3C,hair=teal"],
     "shots": ["{shots}"],
@@ -81,7 +81,8 @@ NEEDS = {
     "like": Needs(adds="palette", removes="painted-sky"),
     ("consistency", 0): Needs(removes="flow deflicker inbetweens"),
     ("flow", "raft-large"): Needs(_RAFT_LARGE, torch=True, removes="inbetweens"),
-    ("flow", "raft-small"): Needs(torch=True, removes="inbetweens"),
+    # In smaller frames, RAFT's flow has the size of the frame, which would hide a missing resize.
+    ("flow", "raft-small"): Needs({"size": "250%"}, torch=True, removes="inbetweens", scale=2.5),
     ("flow", "none"): Needs(removes="flow inbetweens"),
     "flow_weights": Needs(_RAFT_LARGE, torch=True, removes="inbetweens"),
     ("precision", "fp16"): Needs(refusal="not supported on CPUs", refused_on="cpu"),
@@ -116,6 +117,7 @@ NEEDS = {
     "mask": Needs(adds="mask", removes="inbetweens"),
     ("quality", "best"): Needs(removes="inbetweens"),
     "size": Needs(scale=1.5),
+    ("size", "250%"): Needs(scale=2.5),
     ("size", "source"): Needs(),
     ("layers", "off"): Needs(removes="matte paints inbetweens"),
     "keep_face": Needs(face_models=True, removes="faces"),
@@ -217,8 +219,9 @@ def plan_runs(backend):
             run.append(choice)
         else:
             runs.append([choice])
-    if backend == "cuda":  # it runs the stages of one of the others, whose runs cover a missing step
+    if backend == "cuda":  # its stages are those of another backend, whose runs cover the other options
         runs = [run for run in runs if not any(choice.needs.removes for choice in run)]
+        runs = [run for run in runs if any(choice.heading == "Performance" for choice in run)]
     return [[], *runs]
 
 
