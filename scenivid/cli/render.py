@@ -125,13 +125,14 @@ def _open_steps(
     if prepare is None:
         yield settings, show_progress
         return
-    from scenivid.engine.run import with_keyframe_time
+    from scenivid.engine.run import record_keyframe_time
     from scenivid.keyframes.progress import open_keyframe_meter
 
     started = time.perf_counter()
     with progress_display() as show, open_keyframe_meter(show, renders=True) as meter:
         settings = prepare(meter)
-        yield with_keyframe_time(settings, time.perf_counter() - started), meter  # with its imports
+        record_keyframe_time(settings, time.perf_counter() - started)  # with its imports
+        yield settings, meter
 
 
 def _keyframe_hint(report: Report) -> str:

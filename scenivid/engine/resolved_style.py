@@ -19,18 +19,6 @@ STYLE_OPTIONS = options_used_in(STYLE_FILES)
 """The fields of `StylizeSettings` that a style file can set."""
 
 
-@dataclass
-class PreparationTime:
-    """Time spent before a run. Copies of the settings share it, so that only one report includes it."""
-
-    unreported_s: float = 0.0
-
-    def take(self) -> float:
-        """Return the seconds, and 0 from then on."""
-        seconds, self.unreported_s = self.unreported_s, 0.0
-        return seconds
-
-
 @dataclass(frozen=True)
 class ResolvedStyle:
     """A snapshot of a style, taken when the settings are created, so that later edits don't affect a run."""
@@ -45,8 +33,6 @@ class ResolvedStyle:
     textures: Textures = Textures()
     inherited: Mapping[str, Any] = field(default_factory=dict, compare=False)
     """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
-    preparation: PreparationTime = field(default_factory=PreparationTime, compare=False)
-    """The time that painted keyframes took to track. It isn't a setting, since those identify the output."""
     known_orders: tuple[str, ...] = field(default=(), compare=False)
     """For a resumed run, the `ReadSettings.known_orders` with which it began. It isn't a setting either."""
     lineup: Lineup | None = field(default=None, compare=False)

@@ -15,7 +15,6 @@ from typing import Any
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
-from scenivid.engine.resolved_style import PreparationTime
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
@@ -33,6 +32,9 @@ from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.location import log_kept_location, put_location_first
 from scenivid.video.writing.writer import is_standard_output
+
+_unreported_s: dict[Path | None, float] = {}
+"""By the keyframes' cache file. `keyframe_settings` and `stylize` are separate calls, with one report."""
 
 
 @dataclass(frozen=True)
@@ -125,7 +127,7 @@ def stylize_cached(
     stylizer: Stylizer | None = None,
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
-    started = time.perf_counter()
+    started, requested = time.perf_counter(), settings
     piped = is_standard_output(output)
     if (settings.resume or settings.update) and (piped or str(source) == "-"):
         flag = "--resume" if settings.resume else "--update"
@@ -154,17 +156,17 @@ def stylize_cached(
     else:
         session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
     report = make_report(session, frames, output, time.perf_counter() - started)
-    return add_keyframe_time(report, settings)
+    return add_keyframe_time(report, requested)
 
 
-def with_keyframe_time(settings: StylizeSettings, seconds: float) -> StylizeSettings:
-    """Attach the time that their keyframes took to prepare, for the first run that renders the settings."""
-    return replace(settings, look=replace(settings.look, preparation=PreparationTime(seconds)))
+def record_keyframe_time(settings: StylizeSettings, seconds: float) -> None:
+    """Keep the time that their keyframes took to prepare, for the next run that renders them."""
+    _unreported_s[settings.carried] = seconds
 
 
 def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
     """Include the time of the settings' keyframes in a report, unless an earlier report has it."""
-    if settings.carried is None or not (before_s := settings.look.preparation.take()):
+    if not (before_s := _unreported_s.pop(settings.carried, 0.0)):
         return report
     seconds = report.seconds + before_s
     return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)

@@ -92,7 +92,6 @@ class StylizeSettings(SettingsFields):
             style,
             inherited=inherited,
             is_default=is_default,
-            preparation=previous.preparation,
             known_orders=previous.known_orders,
             lineup=previous.lineup,
         )

@@ -21,7 +21,7 @@ from typing import Literal
 
 import numpy as np
 
-from scenivid.engine.run import with_keyframe_time
+from scenivid.engine.run import record_keyframe_time
 from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframes
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
@@ -142,7 +142,9 @@ def keyframe_settings(
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     background = over if keyframes and keyframes.transparent else None
-    return with_keyframe_time(with_keyframes(settings, index, background), perf_counter() - started)
+    settings = with_keyframes(settings, index, background)
+    record_keyframe_time(settings, perf_counter() - started)
+    return settings
 
 
 def _announce_steps(shown: ProgressFactory, cel_frames: int, flow_frames: int, has_faces: bool) -> None:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from scenivid.engine.run import Report, add_keyframe_time, with_keyframe_time
+from scenivid.engine.run import Report, add_keyframe_time, record_keyframe_time
 from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.engine.style_source import (
     KeyframeSource,
@@ -41,10 +41,9 @@ def test_a_prestylized_video_replaces_the_model():
     )
 
 
-def test_the_time_of_keyframes_follows_copies_of_the_settings_into_one_report():
-    untimed = with_keyframes(StylizeSettings(), CACHE)
-    timed = with_keyframe_time(untimed, 3.0)
-    assert timed == untimed and hash(timed) == hash(untimed)
+def test_the_time_of_keyframes_goes_into_one_report_that_renders_them():
+    timed = with_keyframes(StylizeSettings(), CACHE)
+    record_keyframe_time(timed, 3.0)
     report = Report(8, 1.0, 8.0, Path("out.mp4"), {}, {}, ())
-    runs = untimed, replace(timed, style="cel"), timed
+    runs = StylizeSettings(), replace(timed, style="cel"), timed
     assert [add_keyframe_time(report, settings).seconds for settings in runs] == [1, 4, 1]

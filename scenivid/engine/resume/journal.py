@@ -134,7 +134,7 @@ class Journal:
             pinned["interpolate"] = "auto"
         if self.resolved and settings.tone_map == "auto":
             pinned["tone_map"] = self.resolved.get("tone_map", "standard")
-        return replace(settings, **pinned)
+        return replace(settings, **pinned) if pinned else settings
 
     def keep_order(self, settings: StylizeSettings) -> StylizeSettings:
         """Return settings that read image sequences in the order in which the output was started."""
