@@ -73,9 +73,7 @@ class _Limits(BaseModel, strict=True, from_attributes=True):
     """What a request may hold, beyond the limits of the settings. A description completes "… must be"."""
 
     painted: Sequence[_Keyframe] | None = Field(
-        min_length=1,
-        max_length=_MAX_KEYFRAMES,
-        description=f"a list of 1 to {_MAX_KEYFRAMES} uploads, with any time in seconds, as in upload:…@1.5",
+        min_length=1, max_length=_MAX_KEYFRAMES, description=f"a list of 1 to {_MAX_KEYFRAMES} uploads"
     )
     over: str | None = Field(description="the name of a style")
     propagation: str | None = _one_of(PROPAGATIONS)
@@ -86,6 +84,18 @@ class _Limits(BaseModel, strict=True, from_attributes=True):
     like: str | None = Field(pattern=f"^{UPLOAD}", description="an upload")
     twos: bool | None = Field(description="true or false")
     format: str | None = _one_of(FORMATS)
+
+    @classmethod
+    def check(cls, choices: object) -> None:
+        """Raise the first error as a `ConfigError`."""
+        try:
+            cls.model_validate(choices)
+        except ValidationError as exc:
+            (name, *index), value = exc.errors()[0]["loc"], exc.errors()[0]["input"]
+            message = f"{name} must be {cls.model_fields[str(name)].description}"
+            if index and _is_upload(value):
+                message = "a keyframe's time must be in seconds, as in upload:…@1.5"
+            raise ConfigError(f"{message}, got {value!r}") from exc
 
 
 @dataclass(frozen=True)
@@ -132,12 +142,7 @@ class Choices(_StyleOptions):
     outside: str | None = None
 
     def __post_init__(self) -> None:
-        try:
-            _Limits.model_validate(self)
-        except ValidationError as exc:
-            name = str(exc.errors()[0]["loc"][0])
-            allowed = _Limits.model_fields[name].description
-            raise ConfigError(f"{name} must be {allowed}, got {getattr(self, name)!r}") from exc
+        _Limits.check(self)
         if self.painted:
             vars(self).update(painted=tuple(self.painted), style=PAINTED)
         elif self.over is not None:
@@ -301,7 +306,8 @@ class Choices(_StyleOptions):
         Raises:
             ConfigError: config.toml or an environment variable is invalid.
         """
-        options = self._list_options(files) | {"device": device, "hdr": "sdr", "outside": "keep"}
+        options = self._list_options(files)
+        options.update(device=device, hdr="sdr", outside="keep")
         for name, value in options.items():
             if is_number(value):  # the job gets it with this precision
                 options[name] = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)

@@ -169,8 +169,9 @@ def _find_class(stored: str, keys: frozenset[str]) -> type[Any]:
         prefixes = tuple(f"scenivid.{package}." for package in _PACKAGES)
         modules = sorted(module for module in sys.modules.copy() if module.startswith(prefixes))
         for name, module in product(names, modules):
-            cls: Any = vars(sys.modules[module]).get(name)
-            is_ours = isinstance(cls, type) and dataclasses.is_dataclass(cls) and cls.__module__ == module
-            if is_ours and keys <= {item.name for item in dataclasses.fields(cls)}:
+            cls: type[Any] | None = vars(sys.modules[module]).get(name)
+            if not (isinstance(cls, type) and dataclasses.is_dataclass(cls) and cls.__module__ == module):
+                continue
+            if keys <= {item.name for item in dataclasses.fields(cls)}:
                 return cls
     raise ValueError(f"no class {stored} has the fields {', '.join(sorted(keys))}")
