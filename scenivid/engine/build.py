@@ -18,6 +18,7 @@ from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models, identify_models
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
 from scenivid.engine.style_source import (
     KeyframeSource,
@@ -97,7 +98,12 @@ def build(request: Request) -> Chain:
     if may_ignore_cuts and lengths is not None:  # a model from elsewhere may keep its state across them
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
-    shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions, request.known_cuts)
+    listed = None
+    if (reader := request.reader or request.origin) and (model is not None or request.own_flicker):
+        listed = SourceCuts.watch(reader, settings.reading, settings.lut).begins_shot
+    shots = ShotTracker(
+        lengths, bool(decides_for_shots), request.shot.transitions, request.known_cuts, listed
+    )
     resolved = {
         "device": device.name,
         "flow": "none",
@@ -270,4 +276,5 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
         )
     from scenivid.engine.people.chosen_faces import ChosenFaces
 
-    return ChosenFaces.locate(settings, request.origin or request.reader, request.model_cache, request.notes)
+    reader = request.origin or request.reader
+    return ChosenFaces.locate(settings, reader, request.model_cache, request.notes, request.cut_edits)

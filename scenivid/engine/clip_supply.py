@@ -86,11 +86,11 @@ class ClipSupply:
             self._clips.close()
 
     def _reopen(self, seek_to: Fraction | None) -> None:
-        size = self.reader.size
+        size, watcher = self.reader.size, self.reader.watcher
         self._notes += self.reader.notes
         self.reader.close()
         self.reader = self._open_reader(seek_to)
-        self.reader.size = size
+        self.reader.size, self.reader.watcher = size, watcher
 
     def _read_from(self, boundary: Boundary | None) -> Generator[AnyClip, None, None]:
         """Yield the frames from a boundary on, or from an earlier point."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
@@ -106,14 +106,21 @@ class ModelCache:
         return self._last_scan[1]
 
     def face_path(
-        self, source: Path, point: FacePoint, reading: ReadSettings, lut: Path | None, extras: Collection[str]
+        self,
+        source: Path,
+        point: FacePoint,
+        reading: ReadSettings,
+        lut: Path | None,
+        extras: Collection[str],
+        cut_edits: Mapping[int, bool] | None = None,
     ) -> FacePath:
         """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
         from scenivid.engine.people.face_paths import FacePath
 
+        edits = frozenset((cut_edits or {}).items())
         return self._once(
-            (source, identify_input(source), point, reading, lut, frozenset(extras)),
-            lambda: FacePath(source, point, reading, lut, extras),
+            (source, identify_input(source), point, reading, lut, frozenset(extras), edits),
+            lambda: FacePath(source, point, reading, lut, extras, cut_edits),
         )
 
     def forget_face_paths(self, only_deleted: bool = False) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -47,7 +47,9 @@ class Request:
     segment_lengths: SegmentLengths | None = None
     """None makes the whole run one segment."""
     known_cuts: KnownCuts | None = None
-    """They replace the detection, so that all looks of a run agree on its shots."""
+    """The shots of a run with several looks, each of which is rendered without the frames before it."""
+    cut_edits: Mapping[int, bool] = field(default_factory=dict)
+    """The frames at which the entries of `--shots` add (True) or remove (False) a cut."""
     model_cache: ModelCache = field(default_factory=default_cache)
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""

@@ -11,6 +11,7 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.shot_state import ShotState
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.dis import Dis
@@ -29,7 +30,10 @@ class ShotAnalyser:
         plan = plan_on_host(request)
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
-        self._shots = shots = ShotTracker(transitions=True)
+        cuts = request.origin and SourceCuts.watch(
+            request.origin, request.settings.reading, request.settings.lut
+        )
+        self._shots = shots = ShotTracker(transitions=True, listed=cuts.begins_shot if cuts else None)
         backend = PlaneBackend(plan.format, shots)
         models = face_models([], allow_face_models(request.settings)) if plan.effects.faces else None
         self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)

@@ -22,6 +22,7 @@ from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.shot_state import ShotState
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
 from scenivid.machine.cores import Threads, available_cores, use_threads
@@ -114,6 +115,8 @@ def stylize_clips(
 
     `Request` describes the other arguments. The stages are built for the size and depth of the first clip.
     """
+    if source := reader or origin:  # it is read before the stages are built
+        SourceCuts.watch(source, settings.reading, settings.lut)
     with closing(_as_generator(clips)) as rest:
         if (first := next(rest, None)) is None:
             raise InputError("the source has no frames")

@@ -213,7 +213,7 @@ def _choose_frames(
     starts = (max(0, third * reader.length // 3 - _SYNC_FRAMES // 2) for third in thirds)
     runs = (range(start, min(start + _SYNC_FRAMES, reader.length)) for start in starts)
     samples = drift.choose_frames(reader.length)
-    selected = reader.select(with_earlier.union(samples, *runs), drift.stride)
+    selected = reader.select(with_earlier.union(samples, *runs))
     frame_sets = drift.watch(sync.watch(selected), samples)
     return (one for one in frame_sets if one.index in with_earlier), indices
 

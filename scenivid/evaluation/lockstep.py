@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
-from itertools import islice, pairwise, zip_longest
+from itertools import islice, zip_longest
 from pathlib import Path
 
 import cv2
@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, match_frames
 from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import DataError, InputError, count_noun
 from scenivid.evaluation.warping import Flow, Frames, to_bitmap
 from scenivid.imaging.colour import LUMA_601
@@ -24,9 +25,9 @@ from scenivid.imaging.planes import Grey, cv
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap, Clip
-from scenivid.stages.analyse.cuts import CONTEXT_FRAMES, CutDetector
 from scenivid.video.open import open_video
 from scenivid.video.pairing import frame_times
+from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.images.stills import order_notes
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
@@ -123,6 +124,7 @@ class LockstepReader:
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
         self._readers, self._max_frames = readers, window.max_frames
+        self._cuts = SourceCuts.watch(readers[0], window.reading)
         self.notes = order_notes(*(reader.info for reader in readers))
         """Messages for the user about the order of images, and about stretched and unmatched frames."""
         for reader in readers[1:]:
@@ -156,28 +158,23 @@ class LockstepReader:
     def __iter__(self) -> Iterator[FrameSet]:
         return self._read_pipes() if self.length is None else self.select(range(self.length))
 
-    def select(self, indices: Collection[int], max_gap: int = 1) -> Iterator[FrameSet]:
-        """Yield only these frames, all of which must be below `length`.
-
-        `FrameSet.shot` shows each cut between two of them whose indices differ by at most `max_gap`.
-        """
+    def select(self, indices: Collection[int]) -> Iterator[FrameSet]:
+        """Yield only these frames, all of which must be below `length`."""
         assert self._numbers is not None
         ordered = sorted(indices)
         wanted = [set(numbers[ordered].tolist()) for numbers in self._numbers]
-        scanned = _frames_to_scan(self._numbers[0], ordered, max_gap)
-        counter = _ShotCounter()
-        source = zip(sorted(scanned), self._readers[0].sdr_frames_at(scanned), strict=False)
-        streams = [
-            counter.watch(source, wanted[0]),
-            *(one.sdr_frames_at(own) for one, own in zip(self._readers[1:], wanted[1:], strict=True)),
-        ]
+        streams = [one.sdr_frames_at(own) for one, own in zip(self._readers, wanted, strict=True)]
+        shot, previous = 0, None
         for index in ordered:
             clips = []
             for reader, stream in zip(self._readers, streams, strict=True):
                 if (clip := next(stream, None)) is None:
                     raise DataError(f"{reader.info.path} is damaged: frame {index} can't be read")
                 clips.append(clip)
-            yield self._join(index, clips, counter.shot)
+            frame = frame_index_at(self._readers[0], clips[0].pts[0])
+            shot += previous is None or self._cuts.separate(previous, frame)
+            previous = frame
+            yield self._join(index, clips, shot)
 
     def _match_frames(self, window: Window) -> NDArray[np.int64] | None:
         """Return each video's numbers of the frames that all have, [V, length]; None if one is a pipe."""
@@ -221,7 +218,7 @@ class LockstepReader:
         with ExitStack() as stack:
             streams = [stack.enter_context(closing(_single_frames(reader))) for reader in self._readers]
             rows = islice(zip_longest(*streams), self._max_frames)
-            counter = _ShotCounter()
+            shot = 0
             for index, clips in enumerate(rows):
                 if any(ended := [clip is None for clip in clips]):
                     shorter, longer = (self._readers[ended.index(flag)].info.path for flag in (True, False))
@@ -229,8 +226,8 @@ class LockstepReader:
                         raise _length_error(shorter, index, f"{longer} is longer")
                     self.notes.append(f"{shorter} ends early, after {count_noun(index, 'frame')}")
                     return
-                counter.add(clips[0])
-                yield self._join(index, clips, counter.shot)
+                shot += self._cuts.begins_shot(clips[0].pts[0])
+                yield self._join(index, clips, shot)
 
     def _join(self, index: int, clips: Sequence[Clip], shot: int) -> FrameSet:
         frames = np.empty((len(clips), 3, *self.size), np.float32)
@@ -243,33 +240,6 @@ class LockstepReader:
                     cv2.resize(plane * unit, self.size[::-1], out, interpolation=cv2.INTER_AREA)
         time_s = float(clips[-1].pts[0] - self._readers[-1].info.start)
         return FrameSet(index, frames, time_s, shot)
-
-
-class _ShotCounter:
-    """Counts the shots of a source with the engine's detector, which must see consecutive frames."""
-
-    def __init__(self) -> None:
-        self.shot = 0
-        self._detector = CutDetector()
-
-    def add(self, clip: Clip) -> None:
-        self.shot += sum(self._detector.cuts(clip))
-
-    def watch(self, numbered: Iterable[tuple[int, Clip]], wanted: Collection[int]) -> Iterator[Clip]:
-        """Add all frames, and pass on those with the `wanted` numbers."""
-        for number, clip in numbered:
-            self.add(clip)
-            if number in wanted:
-                yield clip
-
-
-def _frames_to_scan(numbers: NDArray[np.int64], indices: Sequence[int], max_gap: int) -> set[int]:
-    """The source's frames that show the cuts among ascending indices. `numbers` has its frame for each."""
-    scanned = set(numbers[list(indices)].tolist())
-    for earlier, later in pairwise(indices):
-        if later - earlier <= max_gap:
-            scanned.update(range(max(numbers[earlier] + 1 - CONTEXT_FRAMES, 0), numbers[later]))
-    return scanned
 
 
 def _length_error(path: Path, count: int, contrast: str) -> DataError:

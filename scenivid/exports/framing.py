@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.exports.compare import CENTRE, Focus, Framing
 from scenivid.exports.frame_pairs import display_frames
 from scenivid.imaging.planes import Plane, cv
@@ -19,8 +20,8 @@ from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.perception.people_parser import ANIMAL, GLASSES, HAT, people_parser
 from scenivid.pixels import Pixels
 from scenivid.progress import Meter
-from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import ReadSettings
 
 _INTERVAL_S = 0.25
 """Time between two searches."""
@@ -73,11 +74,11 @@ class _Search:
 def follow_person(reader: VideoReader, meter: Meter) -> Focus:
     """Find a smooth path for the crop in each shot. Shots without a subject are centred."""
     shots: list[list[_Search]] = []
-    cuts = CutDetector()
+    cuts = SourceCuts.watch(reader, ReadSettings())
     last_head = None
     progress = meter.begin("finding people")
     for count, frame in enumerate(display_frames(reader), 1):
-        if cuts.is_cut(thumbnail(frame.image)):
+        if not shots or cuts.begins_shot(reader.info.start + frame.time):
             shots.append([])
             last_head = None
         if not shots[-1] or frame.time >= shots[-1][-1].time_s + _INTERVAL_S:

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
 from scenivid.keyframe_rendering.correspondences import Correspondences
@@ -22,7 +23,7 @@ from scenivid.keyframe_rendering.storage import tracking_size
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
-from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.analyse.transitions import TransitionDetector
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.container import is_pipe
@@ -200,9 +201,10 @@ def scan_video(
     """
     if str(source) == "-" or is_pipe(source):
         raise ConfigError(f"{source}: keyframes need a video that can be read twice: give a file, not a pipe")
-    cuts, thumbnails, starts, stride = CutDetector(), list[ScanThumbnail](), list[Fraction](), 1
+    thumbnails, starts, stride = list[ScanThumbnail](), list[Fraction](), 1
     with open_video(source, settings.decoder, settings.start, settings.duration, settings.reading) as reader:
         conversion, info = ColourConversion(reader.info, lut=settings.lut), reader.info
+        cuts = SourceCuts.watch(reader, settings.reading, settings.lut)
         transitions = TransitionDetector()
         time, times, cells = Fraction(0), array("d"), list[Bitmap]()
         for number, clip in enumerate(reader.clips(1)):
@@ -210,7 +212,7 @@ def scan_video(
             small, time = thumbnail(pixels), clip.pts[0] - info.start
             times.append(float(time))
             cells.append(fade_cells(small))
-            cut = cuts.is_cut(small)
+            cut = number == 0 or cuts.begins_shot(clip.pts[0])
             transitions = transitions.after(small, float(time), cut)
             if cut or transitions.handover.settled_s == float(time):
                 starts.append(time)

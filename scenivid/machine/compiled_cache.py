@@ -1,4 +1,4 @@
-"""Keeps compiled models and kernels on disk.
+"""Keeps compiled models, kernels and lists of cuts on disk.
 
 An entry that is damaged, unreadable or can't be written counts as missing, which costs only time.
 """
@@ -31,6 +31,7 @@ class CompiledCache:
     """Entries are read from any of its folders, and written to the first writable one."""
 
     folders: tuple[Path, ...]
+    max_bytes: int = _MAX_BYTES
 
     def read(self, name: str) -> bytes | None:
         """The content of an entry; None unless it is intact, because damaged code would crash the process."""
@@ -55,7 +56,7 @@ class CompiledCache:
                 part.replace(folder / name)
             finally:
                 atomic.discard(part)
-            _trim(folder)
+            _trim(folder, self.max_bytes)
 
     def find_writable_folder(self) -> Path | None:
         """Create and return the folder for new entries; None if there is none."""
@@ -77,6 +78,11 @@ def kernel_cache() -> CompiledCache:
     chosen = os.environ.get("NUMBA_CACHE_DIR")
     first = [Path(chosen, "scenivid-kernels")] if chosen else []
     return CompiledCache((*first, *_user_folders("kernels")))
+
+
+def cut_cache() -> CompiledCache:
+    """The cache of the sources' cuts. It holds a few thousand lists, so that trimming it stays quick."""
+    return CompiledCache(_user_folders("cuts"), 128 << 10)
 
 
 def entry_name(*inputs: object) -> str:
@@ -127,9 +133,9 @@ def _checksum(name: str, content: bytes) -> bytes:
     return zlib.crc32(content, zlib.crc32(name.encode())).to_bytes(_CHECKSUM_BYTES)
 
 
-def _trim(folder: Path) -> None:
+def _trim(folder: Path, max_bytes: int) -> None:
     total = 0
     for entry in sorted(os.scandir(folder), key=lambda entry: -entry.stat().st_mtime_ns):
         total += entry.stat().st_size
-        if total > _MAX_BYTES:
+        if total > max_bytes:
             Path(entry).unlink()

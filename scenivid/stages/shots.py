@@ -2,7 +2,7 @@
 
 The output is encoded in segments. A segment ends after a maximum number of frames or at a scene cut.
 No stage keeps state across a cut, and an encoder starts a new group of pictures there anyway.
-What follows such a cut therefore depends on nothing before it except the tracker's few thumbnails.
+What follows such a cut therefore depends on nothing before it except its `LeadIn`.
 A gradual transition ends no segment, since the stages hand their state over during it.
 """
 
@@ -101,7 +101,7 @@ class ShotStatus:
 
 
 class ShotTracker:
-    """Finds scene cuts, transitions, black bars and segment boundaries. It must get every frame, in order."""
+    """Follows scene cuts, transitions, black bars and segments. It must get every frame, in order."""
 
     def __init__(
         self,
@@ -109,16 +109,19 @@ class ShotTracker:
         transitions: bool = False,
         first: TransitionDetector | None = None,
         known: KnownCuts | None = None,
-        forced: Callable[[Fraction], bool] = lambda pts: False,
+        listed: Callable[[Fraction], bool] | None = None,
     ) -> None:
         """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover.
 
         In a preview, `first` is the state of the detection that a whole run has after the first frame.
-        Cuts that are `known` replace the detected ones, and those that are `forced` are added to them.
+        The cuts are those that are `known` with their lead-ins, or else those `listed` for the source.
+        Only frames without a source, such as a camera's, are searched here.
         """
-        self._first, self._known, self._forced = first, known, forced
+        self._first, self._known, self._listed = first, known, listed
         self._lengths, self._count = lengths, 0
-        self._cuts = CutDetector()
+        self._live_cuts = CutDetector()
+        self._continues = False
+        """Whether the next frame may belong to the shot of an earlier one."""
         self._bars: BarDetector | None = BarDetector()
         self._transitions = TransitionDetector() if transitions else None
 
@@ -138,8 +141,9 @@ class ShotTracker:
         """Analyse the next frame. `checksum` becomes `SegmentEdges.mark`."""
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
-        before = self.state() if may_end else None
+        before = {**self.state(), "continues": False} if may_end else None
         lead_in = self._find_cut(thumbnail, time_s)
+        self._continues = True
         cut = lead_in is not None
         if lead_in and self._bars is not None:
             self._bars = BarDetector.of_array(np.array(lead_in.bars))
@@ -169,7 +173,7 @@ class ShotTracker:
 
     def state(self) -> State:
         """Return the state from which the next segment can start."""
-        state: dict[str, Any] = dict(self._cuts.state())
+        state: dict[str, Any] = {"continues": True} if self._continues else {}
         if state and self._bars is not None:
             state["bars"] = self._bars.as_array()
         if state and self._transitions is not None:
@@ -178,7 +182,7 @@ class ShotTracker:
 
     def restore(self, state: State) -> None:
         """Begin a segment with what `state` returned."""
-        self._cuts.restore(state)
+        self._continues = state.get("continues", False)
         self._bars, self._count = BarDetector(), 0
         if state:  # a run without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
@@ -186,10 +190,13 @@ class ShotTracker:
             self._transitions = state.get("transitions", TransitionDetector())
 
     def _find_cut(self, thumbnail: BgrThumbnail, time_s: Fraction) -> LeadIn | None:
-        is_detected = self._cuts.is_cut(thumbnail)
         if self._known is not None:
             return self._known(time_s)
-        if not (is_detected or self._forced(time_s)):
+        if self._listed is None:
+            is_cut = self._live_cuts.is_cut(thumbnail)
+        else:
+            is_cut = not self._continues or self._listed(time_s)
+        if not is_cut:
             return None
         bars = (self._bars or BarDetector()).as_array()
         return LeadIn(tuple(bars.tolist()), (self._transitions or TransitionDetector()).progress)

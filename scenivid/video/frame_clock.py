@@ -45,6 +45,10 @@ class FrameClock:
     def starts(self) -> FrameStarts:
         return FrameStarts(len(self._edges) - 1, self._edges.__getitem__)
 
+    @property
+    def duration(self) -> Fraction:
+        return self._edges[-1]
+
     def seconds(self, time: Time) -> Fraction:
         """Return the seconds after the first frame. Those of a frame number are the start of that frame."""
         if not isinstance(time, FrameCount):

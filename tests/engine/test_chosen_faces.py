@@ -131,6 +131,16 @@ def test_a_face_is_kept_before_and_after_its_frame_but_not_beyond_its_shot(drawn
     assert seen == {index: [GREEN] if index in range(*CUTS) else [RED, GREEN] for index in range(18)}
 
 
+def test_nor_beyond_the_cuts_that_the_user_adds(drawn):
+    seen, _ = drawn("50%,25%@1", shots=[{"at": at, "cut": True} for at in ("6f", "13f")])
+    assert [index for index, colours in seen.items() if RED not in colours] == [*range(6, 13)]
+
+
+def test_but_beyond_a_cut_that_the_user_removes(drawn):
+    seen, _ = drawn("50%,25%@1", shots=[{"at": "15f", "cut": False}])
+    assert [index for index, colours in seen.items() if RED not in colours] == [*range(3, 18)]
+
+
 @pytest.mark.parametrize(
     "absence", [{"hidden": range(5, 15)}, {"white": range(5, 11)}], ids=["hidden", "flash"]
 )

@@ -50,13 +50,6 @@ def test_a_shot_returns_with_a_cut_after_two_cutaways_in_a_row() -> None:
     assert _cuts(frames) == [0, 8, 9, 10]
 
 
-def test_a_detector_that_is_restored_within_a_cutaway_finds_its_end() -> None:
-    first, second = CutDetector(), CutDetector()
-    first.cuts(_clip(torch.cat([_shot(0), _shot(1, count=2)])))
-    second.restore(first.state())
-    assert second.cuts(_clip(_shot(0, 10, 3))) == [True, False, False]
-
-
 def test_a_cut_from_a_restless_shot_is_found_despite_a_chance_likeness() -> None:
     """The light changes in each frame, and the details of the two shots have a correlation of 0.45."""
     own, other = 0.06 * torch.randn(2, 1, 1, 54, 96, generator=torch.Generator().manual_seed(0))

@@ -100,7 +100,7 @@ def test_a_shot_goes_on_after_a_long_flash_only_if_its_scene_returns():
     for after, expected in (before, False), (pan(OUTSIDE, 8), True):
         shot = ShotEnd(before[0])
         frames = [*before[1:], *[np.full_like(before[0], 255)] * 6, *[after[-1]] * 6]
-        endings = [shot.check(frame, number / RATE) for number, frame in enumerate(frames, 1)]
+        endings = [shot.check(frame, number / RATE, number == 14) for number, frame in enumerate(frames, 1)]
         assert not any(endings[:13]) and any(endings) == expected
 
 

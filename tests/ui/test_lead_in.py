@@ -158,9 +158,9 @@ def test_a_long_analysis_opens_its_source_once_and_scrubbing_back_repeats_little
 
 def test_earlier_shots_are_not_analysed_and_the_cuts_of_the_timeline_are_reused(source, steps, monkeypatch):
     assert cuts_between(source, 0, 5) == [CUT / 10]
-    monkeypatch.delattr("scenivid.engine.preview.cuts._search_cuts")
+    monkeypatch.delattr("scenivid.engine.shots.cuts.read_frames")
     StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
-    assert CUT - lead_in.CUT_HISTORY <= steps[0] < CUT and steps[-1] == CUT + 2
+    assert CUT - lead_in._LEAD_IN_FRAMES <= steps[0] < CUT and steps[-1] == CUT + 2
 
 
 @pytest.mark.parametrize("options", [{}, {"quality": "draft"}, {"twos": True}, {"style": "cel"}])

@@ -104,7 +104,7 @@ def test_an_invalid_entry_is_refused_with_its_place(client, source, entry, messa
         ({"at": 0.5}, {"at": "12f", "cut": True}, True),
         ({"at": "5f", "exposure": 1}, {"at": "6f", "exposure": 2}, False),
         ({"at": "6f", "exposure": 1}, {"at": 0.9, "cut": True}, False),
-        ({"at": "6f"}, {"at": 0.9}, False),  # only the run knows whether `scenivid shots` lists both
+        ({"at": "6f"}, {"at": 0.9}, False),  # neither has an effect
     ],
 )
 def test_two_entries_for_one_shot_are_refused_at_once(client, tmp_path, first, second, is_refused):
@@ -117,7 +117,7 @@ def test_two_entries_for_one_shot_are_refused_at_once(client, tmp_path, first, s
 
 
 def test_entries_whose_cuts_take_long_to_find_are_left_to_the_run(client, source, monkeypatch):
-    monkeypatch.setattr("scenivid.ui.cuts._CHECK_WAIT_S", -1)
+    monkeypatch.setattr("scenivid.engine.preview.cuts._CHECK_WAIT_S", -1)
     shots = [{"at": at, "exposure": 1} for at in (0, 0.5)]
     assert client.post("/api/jobs", json={"source": source, "shots": shots}).status_code == 201
 

@@ -8,7 +8,7 @@ never leaves its shot, because a wrong match would show a real face.
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import reduce
@@ -65,7 +65,12 @@ class ChosenFaces:
 
     @classmethod
     def locate(
-        cls, settings: StylizeSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
+        cls,
+        settings: StylizeSettings,
+        reader: VideoReader | None,
+        cache: ModelCache,
+        notes: list[str],
+        cut_edits: Mapping[int, bool] | None = None,
     ) -> ChosenFaces:
         """Find the faces that the settings point at, in the source of `reader`.
 
@@ -81,8 +86,9 @@ class ChosenFaces:
                 )
             point = FacePoint.parse(text, settings.start)
             try:
+                extras = allow_face_models(settings)
                 path = cache.face_path(
-                    reader.info.path, point, settings.reading, settings.lut, allow_face_models(settings)
+                    reader.info.path, point, settings.reading, settings.lut, extras, cut_edits
                 )
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc

@@ -10,16 +10,17 @@ import logging
 import time
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from functools import partial
-from itertools import count
+from itertools import chain, count, pairwise
 from math import hypot, inf
 from pathlib import Path
 
 from scenivid.effects.layers import face_models
 from scenivid.engine.people.face_point import FacePoint
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
@@ -45,6 +46,7 @@ from scenivid.stages.analyse.shot_end import ShotEnd
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, scan_video
+from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -139,11 +141,13 @@ class FaceSearch:
         reading: ReadSettings,
         lut: Path | None = None,
         extras: Container[str] | None = None,
+        cut_edits: Mapping[int, bool] | None = None,
     ) -> None:
         """Search the frame at `time_s` after the source's first.
 
         Args:
             extras: the optional models that may be used, as in `face_models`.
+            cut_edits: as in `Request`.
 
         Raises:
             CheckpointError: the face models are missing.
@@ -160,6 +164,8 @@ class FaceSearch:
             self._info = reader.info
             self._colour = ColourConversion(reader.info, lut=lut)
             self._frame = next(self._read(reader))
+        self._index_of = partial(frame_index_at, reader)
+        self._cuts = SourceCuts(reader, reading, lut, cut_edits)
         self.time_s = self._frame.pts[0] - self._info.start
         canvas = Canvas.of(self._frame)
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
@@ -213,10 +219,13 @@ class FaceSearch:
         track = next(one for one in frame.tracks if one.number == number)
         chosen = ChosenFace(track, Identity.of(frame.view(track)))
         chosen.find(frame)
-        for frames, clip in enumerate(self._frames(direction), 1):
+        pairs = pairwise(chain([self._frame], self._frames(direction)))
+        for frames, (previous, clip) in enumerate(pairs, 1):
             time_s = clip.pts[0] - self._info.start
-            ending = shot.check(thumbnail(clip.array[0]), float(abs(time_s - self.time_s)))
-            if ending == "cut":
+            earlier, later = sorted(self._index_of(one.pts[0]) for one in (previous, clip))
+            is_cut = self._cuts.separate(earlier, later)
+            ending = shot.check(thumbnail(clip.array[0]), float(abs(time_s - self.time_s)), is_cut)
+            if ending == "cut" or self._cuts.edits.get(later):
                 return
             canvas = Canvas.of(clip)
             tracker = FaceTracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
@@ -245,6 +254,8 @@ class FaceSearch:
                     ]
             except InputError:  # the source has ended, or has damage that the run reports
                 return
+            if clips:  # one search for the whole chunk, in the direction in which decoders run
+                self._cuts.between(self._index_of(clips[0].pts[0]) - 1, self._index_of(clips[-1].pts[0]))
             while clips:
                 yield clips.pop(0 if direction > 0 else -1)
 
@@ -270,10 +281,11 @@ class FacePath:
         reading: ReadSettings,
         lut: Path | None = None,
         extras: Container[str] | None = None,
+        cut_edits: Mapping[int, bool] | None = None,
     ) -> None:
         """Raise `ConfigError` if there is no face at the point, and `CheckpointError` without the models."""
         try:
-            search = FaceSearch(source, point.time_s, reading, lut, extras)
+            search = FaceSearch(source, point.time_s, reading, lut, extras, cut_edits)
         except InputError as exc:
             raise ConfigError(f"{point}: {exc}") from exc
         distances = {number: place.distance(point) for number, place in search.places.items()}

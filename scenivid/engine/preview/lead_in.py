@@ -21,7 +21,7 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.people.surveyor import Surveyor, can_survey
-from scenivid.engine.preview.cuts import CUT_HISTORY, STEP_S, find_last_cut
+from scenivid.engine.preview.cuts import STEP_S, find_last_cut
 from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
 from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
@@ -40,6 +40,8 @@ _CHECKPOINTS = 24
 """Checkpoints that stay in memory; each has the planes of a frame."""
 _CHECKPOINTS_PER_KEY = 16
 """Those of one source and its settings. They are spread evenly, so that scrubbing back repeats little."""
+_LEAD_IN_FRAMES = 6
+"""Frames before a cut that are analysed too, since a shot inherits their bars and their transition."""
 _SURVEYS = 4
 """Surveys of sources that stay in memory."""
 _Key = tuple[Path, *tuple[Hashable, ...]]
@@ -194,10 +196,10 @@ class LeadIn:
         """Continue from `last`, or from a later cut; None if the search for that cut took all the time."""
         start = last.time_s if last else request.settings.start or Fraction(0)
         is_near = time_s - start <= STEP_S  # a search would save little
-        cut_s = start if is_near else find_last_cut(source, start, time_s, deadline)
+        cut_s = start if is_near else find_last_cut(source, start, time_s, deadline, request.settings.lut)
         if cut_s is None:
             return None
-        if (before_cut := cut_s - CUT_HISTORY / Fraction(source.rate_hz)) > start:
+        if (before_cut := cut_s - _LEAD_IN_FRAMES / Fraction(source.rate_hz)) > start:
             start = before_cut
             last = None
         if last is None or self._analysis is None or self._analysis.last is not last:

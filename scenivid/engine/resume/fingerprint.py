@@ -280,7 +280,8 @@ def _stored_with_shots(
     stored = stored_settings(source, settings, weights, identify)
     if entries := [entry for entry in shot_entries(settings) if entry.has_effect]:
         looks = digest_looks(source, settings, weights, entries, identify)
-        shots = ([entry.time_text, entry.cut, look] for entry, look in zip(entries, looks, strict=True))
+        cuts = ({None: False, True: True, False: -1}[entry.cut] for entry in entries)  # stored as in 2.0
+        shots = ([entry.time_text, cut, look] for entry, cut, look in zip(entries, cuts, looks, strict=True))
         stored["shots"] = digest_json(sorted(shots))
     return stored
 

@@ -25,7 +25,7 @@ from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ScenividError
 from scenivid.options import OPTIONS, PLAIN_STYLE, SCENE_STYLE
 from scenivid.renamed import rename_keys
-from scenivid.stages.shots import States
+from scenivid.stages.shots import TRACKER_NAME, States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
@@ -113,6 +113,9 @@ def migrate_states(states: States) -> States:
     """Convert the saved state of the stages."""
     renamed = {_STAGE_NAMES.get(name, name): state for name, state in states}
     migrated = {name: _migrate_stage(name, state) for name, state in renamed.items()}
+    if "count" in (tracker := migrated.get(TRACKER_NAME, {})):  # it searched for cuts itself
+        kept = {name: tracker[name] for name in ("bars", "transitions") if name in tracker}
+        migrated[TRACKER_NAME] = kept | {"continues": len(migrated) > 1}  # at a cut, no stage has a state
     if (selector := migrated.pop("select", None)) is not None:
         # A run that reused tiles kept the deflickering's weights in their selector.
         stored = migrated["deflicker"]

@@ -1,14 +1,15 @@
-"""Reads and validates the entries of `--shots`, as far as that needs no source."""
+"""Reads and validates the entries of `--shots`."""
 
 from __future__ import annotations
 
 import datetime
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from difflib import get_close_matches
 from fractions import Fraction
+from itertools import pairwise
 from math import ceil, floor
 from pathlib import Path
 from typing import Any
@@ -33,8 +34,8 @@ class ShotEntry:
 
     at: Time
     """Any time within the shot, counted from the source's first frame."""
-    cut: bool = False
-    """Whether a shot begins at that time, even if no cut is detected."""
+    cut: bool | None = None
+    """Whether a shot begins at that time, whatever is detected; None leaves that to the detection."""
     options: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """Values for some of `LOOK_OPTIONS`."""
     place: str = field(default="", compare=False)
@@ -42,12 +43,7 @@ class ShotEntry:
 
     @property
     def has_effect(self) -> bool:
-        return self.cut or bool(self.options)
-
-    def find_frame(self, clock: FrameClock) -> int:
-        """The frame at which the entry cuts, or else a frame of the shot that contains its time."""
-        position = clock.starts.position(clock.seconds(self.at))
-        return min(ceil(position) if self.cut else floor(position), clock.starts.count - 1)
+        return self.cut is not None or bool(self.options)
 
     @property
     def look_key(self) -> str:
@@ -57,12 +53,16 @@ class ShotEntry:
 
     def as_json(self) -> dict[str, Any]:
         """The entry as `read_entries` takes it."""
-        return {"at": self.time_text, "cut": self.cut, **self.options}
+        return {"at": self.time_text, **({} if self.cut is None else {"cut": self.cut}), **self.options}
 
     @property
     def time_text(self) -> str:
         """`at` as an option takes it."""
         return f"{float(self.at):.6f}" if isinstance(self.at, Fraction) else str(self.at)
+
+
+Located = Sequence[tuple[int, ShotEntry]]
+"""Entries with the frame at which each cuts, or else a frame of its shot, in the order of those frames."""
 
 
 def read_entries(shots: object) -> tuple[ShotEntry, ...] | None:
@@ -81,6 +81,41 @@ def read_entries(shots: object) -> tuple[ShotEntry, ...] | None:
         raise ConfigError(f"shots must be a file or a list of entries, got {describe_value(shots)}")
     entries = (_read_entry(one, f"{origin}: entry {number}", folder) for number, one in enumerate(shots, 1))
     return tuple(entries) or None
+
+
+def locate_entries(entries: Iterable[ShotEntry], clock: FrameClock) -> Located:
+    """Find the frames of entries, or raise `ConfigError` if one is beyond the end."""
+    located = []
+    for entry in entries:
+        with errors_at(entry.place):
+            time, starts = clock.seconds(entry.at), clock.starts
+            if time >= clock.duration:
+                end = f"the source ends at {float(clock.duration):.3f} s"
+                raise ConfigError(f"the time is beyond the end, since {end}: choose an earlier one")
+        frame = (ceil if entry.cut else floor)(starts.position(time))
+        located.append((min(frame, starts.count - 1), entry))
+    return sorted(located, key=lambda pair: pair[0])
+
+
+def list_edits(located: Located) -> dict[int, bool]:
+    """The frames at which entries add (True) or remove (False) a cut."""
+    return {frame: entry.cut for frame, entry in located if entry.cut is not None}
+
+
+def check_shots_differ(located: Located, separate: Callable[[int, int], bool]) -> None:
+    """Raise `ConfigError` if the options of an entry would reach the shot of another.
+
+    Args:
+        separate: says whether two frames are in different shots.
+    """
+    shots = [(frame, entry) for frame, entry in located if entry.options or entry.cut is not False]
+    for (first, earlier), (last, later) in pairwise(shots):
+        needs_cut = earlier.options or (later.options and later.cut is not False)
+        if first == last or (needs_cut and not later.cut and not separate(first, last)):
+            raise ConfigError(
+                f"{later.place}: this is the same shot as {earlier.place.rpartition(': ')[2]}:"
+                " merge them, or add cut = true to the later one"
+            )
 
 
 @contextmanager
@@ -116,7 +151,7 @@ def _read_entry(table: object, place: str, folder: Path) -> ShotEntry:
     with errors_at(place):
         # TOML reads 00:01:30 without quotes as a time of day.
         at = convert_time("at", str(given) if isinstance(given, datetime.time) else given)
-        cut = check_toml_flag("cut", values.pop("cut", False))
+        cut = check_toml_flag("cut", values.pop("cut")) if "cut" in values else None
         options = {name: _check_option(name, value, folder) for name, value in values.items()}
     return ShotEntry(Fraction(str(at)) if isinstance(at, int | float) else at, cut, options, place)
 

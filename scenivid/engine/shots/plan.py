@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import logging
-from bisect import bisect_left, bisect_right
-from collections.abc import Generator, Iterator, Sequence
+import sys
+from bisect import bisect_right
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
+from copy import copy
 from dataclasses import asdict, dataclass, field, replace
-from fractions import Fraction
 from functools import cached_property
 from itertools import groupby
 from pathlib import Path
@@ -18,17 +19,18 @@ from scenivid.engine.request import Request
 from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
-from scenivid.engine.shots.detection import find_cuts, find_cuts_on_host
-from scenivid.engine.shots.entries import ShotEntry, errors_at
+from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.engine.shots.entries import Located, ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
-from scenivid.machine.times import FrameCount
-from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
-from scenivid.stages.shots import Cut, LeadIn
+from scenivid.stages.frame import Frame
+from scenivid.stages.plane_backend import PlaneBackend
+from scenivid.stages.shots import Cut, LeadIn, SegmentLengths, ShotTracker
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.frame_clock import FrameClock
-from scenivid.video.open import VideoScan, open_scanned, open_video
+from scenivid.video.open import VideoScan, open_video
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 
@@ -66,8 +68,8 @@ class ShotPlan:
     """The shots of a run with entries, or with shots to copy."""
 
     shots: Sequence[PlannedShot]
-    forced: Sequence[int]
-    """The frames of the entries with `cut = true`."""
+    edits: Mapping[int, bool]
+    """As `Request.cut_edits`."""
 
     @cached_property
     def lead_ins(self) -> dict[int, LeadIn]:
@@ -109,7 +111,11 @@ class ShotPlan:
         """
         reader = request.reader
         assert reader is not None
-        request = replace(request, known_cuts=lambda pts: self.lead_ins.get(frame_index_at(reader, pts)))
+        request = replace(
+            request,
+            known_cuts=lambda pts: self.lead_ins.get(frame_index_at(reader, pts)),
+            cut_edits=self.edits,
+        )
         if entry is None:
             return request
         settings = resolve_times(reader.info.path, settings_for_entry(settings, entry))
@@ -144,11 +150,10 @@ class ShotPlanner:
         """
         record, obstacle = self._check_record(earlier)
         shots: list[PlannedShot] = []
-        entries = self._locate_entries()
-        forced = sorted(frame for frame, entry in entries if entry.cut)
+        entries = self._entries
         if entries or record:
-            cuts = self._load_cuts(record, forced)
-            shots = self._list_shots(cuts, self._assign(entries, cuts, forced))
+            cuts = self._load_cuts(record)
+            shots = self._list_shots(cuts, self._assign(cuts))
         if record:
             shots = _mark_copies(shots, record)
         copies = any(shot.end for shot in shots)
@@ -157,7 +162,7 @@ class ShotPlanner:
                 f"everything was rendered, because {obstacle or 'every shot has changed'}"
             )
         has_effect = copies or any(entry.has_effect for _, entry in entries)
-        return ShotPlan(shots, forced) if has_effect else None
+        return ShotPlan(shots, list_edits(entries)) if has_effect else None
 
     @cached_property
     def _run_look(self) -> str:
@@ -182,112 +187,84 @@ class ShotPlanner:
             return None, choice if is_same_look else "the options of the run have changed"
         return record, ""
 
-    def _locate_entries(self) -> list[tuple[int, ShotEntry]]:
-        """The entries with the indices of their frames, in the order of the file."""
-        entries, info = shot_entries(self.settings), self.reader.info
+    @cached_property
+    def _entries(self) -> Located:
+        entries = shot_entries(self.settings)
         if entries and (self.reader.seconds is None or self.settings.painted_film):
             raise ConfigError("--shots needs a video file or an image sequence to stylize: omit it")
-        located = []
-        for entry in entries:
-            with errors_at(entry.place):
-                time = self._clock.seconds(entry.at)
-                if info.duration is not None and time >= info.duration:
-                    end = f"{self.source.name} ends at {float(info.duration):.3f} s"
-                    raise ConfigError(f"the time is beyond the end, since {end}: choose an earlier one")
-            located.append((entry.find_frame(self._clock), entry))
-        return located
+        return locate_entries(entries, self._clock)
 
-    def _load_cuts(self, record: Record | None, forced: list[int]) -> list[Cut]:
-        """Take the cuts from an earlier output or pass that has found the same ones, or search for them."""
-        if record and record.look == self._run_look and record.forced == forced:
-            return [start.cut for start in record.shots]
+    @cached_property
+    def _source_cuts(self) -> SourceCuts:
+        return SourceCuts(self.reader, self.settings.reading, self.settings.lut, list_edits(self._entries))
+
+    @cached_property
+    def _window(self) -> range:
+        return self._clock.starts.window(self.settings.start, self.settings.duration)
+
+    def _load_cuts(self, record: Record | None) -> list[Cut]:
+        """Take the lead-ins from an earlier output or pass that has the same cuts, or measure them."""
+        if record and record.look == self._run_look:
+            firsts = [start.cut.frame for start in record.shots[1:]]
+            if firsts == self._source_cuts.between(self._window[0], self._window[-1]):
+                return [start.cut for start in record.shots]
         path = self.request.job_folder and self.request.job_folder / _CUTS_FILE
         if path is not None:
             with suppress(OSError, ValueError, KeyError, TypeError):
                 return [Cut.from_json(cut) for cut in json.loads(path.read_text(encoding="utf-8"))]
         if (self.reader.frames or 0) >= _LONG_SCAN:
             _log.info("Finding the shots in %s", self.source.name)
-        with self._open(self.settings.start, self.settings.duration) as reader:
-            cuts = list(self._search(reader, forced))
+        settings = self.settings
+        with open_video(
+            self.source, settings.decoder, settings.start, settings.duration, settings.reading
+        ) as reader:
+            cuts = list(self._measure_lead_ins(reader))
         if path is not None:
             with atomic.output_errors(path.parent):
                 atomic.write_json(path, [asdict(cut) for cut in cuts])
         return cuts
 
-    def _search(self, reader: VideoReader, forced: list[int]) -> Generator[Cut, None, None]:
+    def _measure_lead_ins(self, reader: VideoReader) -> Iterator[Cut]:
+        """Read the run's frames in its format, and yield their cuts, beginning with the first frame."""
         reader.size = self.reader.size
-        return find_cuts(reader, self.settings, self.chain.backend, set(forced))
+        reader.watcher = self._source_cuts
+        lengths = SegmentLengths(sys.maxsize, min_frames=1)  # so that each cut begins a batch
+        backend = copy(self.chain.backend)
+        backend.shots = ShotTracker(
+            lengths, backend.shots.transitions is not None, listed=self._source_cuts.begins_shot
+        )
+        colour = ColourConversion(reader.info, self.settings.hdr, self.settings.lut)
+        previous = -1
+        with closing(backend.split(colour.read(reader, 1, self.chain.stored), 0)) as parts:
+            for part in parts:
+                if isinstance(backend, PlaneBackend):  # batches get their cuts while they are grouped
+                    assert isinstance(part, Frame)
+                    part = backend.mark_shot(backend.prepare(part))
+                colour.forget(part.source)
+                if part.segment.lead_in is not None:
+                    yield Cut(frame_index_at(reader, part.source.pts[0]), previous, part.segment.lead_in)
+                previous = frame_index_at(reader, part.source.pts[-1])
 
-    def _open(self, start: Fraction | None, duration: Fraction | None) -> VideoReader:
-        decoder, reading = self.settings.decoder, self.settings.reading
-        if (timeline := self.reader.timeline) is None:
-            return open_video(self.source, decoder, start, duration, reading)
-        return open_scanned(VideoScan(self.reader.info, timeline), start, None, reading, duration, decoder)
+    def _assign(self, cuts: list[Cut]) -> dict[int, ShotEntry]:
+        """Return the entry of each shot that has one with options, by its index in `cuts`."""
+        firsts = [cut.frame for cut in cuts]
 
-    def _open_between(self, first: int, last: int) -> VideoReader:
-        """Open these frames, and the earlier ones that the detection needs."""
-        start = FrameCount(max(0, first - CONTEXT_FRAMES))
-        return self._open(*self._clock.span(start, None, FrameCount(last + 1)))
+        def find_shot(frame: int) -> int:
+            return max(0, bisect_right(firsts, frame) - 1)
 
-    def _assign(
-        self, entries: list[tuple[int, ShotEntry]], cuts: list[Cut], forced: list[int]
-    ) -> dict[int, ShotEntry]:
-        """Return the entry of each shot that has one, by its index in `cuts`."""
-        firsts = [cut.frame for cut in cuts if self._is_confirmed(cut, cuts[0], forced)]
-        assigned: dict[int, tuple[int, ShotEntry]] = {}
-        for frame, entry in self._select(entries, firsts[0], forced):
-            number = max(0, bisect_right(firsts, frame) - 1)
-            if number in assigned:
-                other_frame, other = assigned[number]
-                if other.options or entry.options or not self._are_listed_apart(other_frame, frame):
-                    raise ConfigError(
-                        f"{entry.place}: this is the same shot as {other.place.rpartition(': ')[2]}:"
-                        " merge them, or add cut = true to the later one"
-                    )
-            assigned[number] = frame, entry
-        numbers = (bisect_right(firsts, cut.frame) - 1 for cut in cuts)
-        return {index: assigned[number][1] for index, number in enumerate(numbers) if number in assigned}
-
-    def _is_confirmed(self, cut: Cut, first: Cut, forced: list[int]) -> bool:
-        """Whether the whole source has a cut too. An excerpt judges its first frames without their past."""
-        is_doubtful = first.frame > 0 and 0 < cut.frame - first.frame <= CONTEXT_FRAMES
-        return not is_doubtful or self._has_cut(cut.previous, cut.frame, forced)
-
-    def _select(
-        self, entries: list[tuple[int, ShotEntry]], first: int, forced: list[int]
-    ) -> list[tuple[int, ShotEntry]]:
-        """Drop the entries outside an excerpt, unless their shots reach into it."""
-        stop = self._clock.starts.window(self.settings.start, self.settings.duration).stop
-        frames = sorted(frame for frame, _ in entries)
-        low, high = first, stop - 1
-        for frame in reversed(frames[: bisect_left(frames, first)]):
-            if self._has_cut(frame, low, forced):
-                break
-            low = frame
-        for frame in frames[bisect_left(frames, stop) :]:
-            if self._has_cut(high, frame, forced):
-                break
-            high = frame
-        return [(frame, entry) for frame, entry in entries if low <= frame <= high]
-
-    def _has_cut(self, first: int, last: int, forced: list[int]) -> bool:
-        """Whether two frames are in different shots."""
-        if first >= last:
-            return False
-        with self._open_between(first, last) as reader, closing(self._search(reader, forced)) as cuts:
-            return any(cut.frame > first for cut in cuts)
-
-    def _are_listed_apart(self, *frames: int) -> bool:
-        """Whether `scenivid shots` finds a cut between two frames. Another style may miss a faint one."""
-        if self.journal.boundary is not None:  # the first pass has checked it
-            return True
-        first, settings = min(frames), self.settings
-        default = StylizeSettings(fps=settings.fps, order=settings.order, on_error=settings.on_error)
-        with (
-            self._open_between(first, max(frames)) as reader,
-            closing(find_cuts_on_host(reader, default)) as cuts,
-        ):
-            return any(cut.frame > first for cut in cuts)
+        separate = self._source_cuts.separate
+        entries = [  # those outside an excerpt count only if their shots reach into it
+            (frame, entry)
+            for frame, entry in self._entries
+            if not separate(frame, firsts[0]) and not separate(self._window[-1], frame)
+        ]
+        if self.journal.boundary is None:  # a later pass keeps what the first has accepted
+            check_shots_differ(entries, lambda first, last: find_shot(first) != find_shot(last))
+        for frame, entry in entries:
+            if entry.cut is False and not self._source_cuts.detects(frame):
+                advice = "give the time that `scenivid shots` lists for the shot"
+                self.request.notes.append(f"{entry.place}: there is no cut to remove at that time: {advice}")
+        return {find_shot(frame): entry for frame, entry in entries if entry.options}
 
     def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
         # Each of a worker's parts plans again, so entries with the same options are resolved once.
@@ -320,11 +297,10 @@ def make_record(journal: Journal, plan: ShotPlan | None, end: Boundary, last: in
     shots = journal.shots or []
     if shots and last - shots[0].cut.frame + 1 != end.frames:  # frames were lost
         shots = []
-    plan = plan or ShotPlan((), ())
     run_look = digest_look(journal.fingerprint.settings)
-    planned = {shot.cut.frame: shot.look.digest for shot in plan.shots}
+    planned = {shot.cut.frame: shot.look.digest for shot in plan.shots} if plan else {}
     looks = [planned.get(start.cut.frame, run_look) for start in shots]
-    return Record(run_look, digest_resolved(journal.resolved), plan.forced, shots, looks, end)
+    return Record(run_look, digest_resolved(journal.resolved), shots, looks, end)
 
 
 def _mark_copies(shots: list[PlannedShot], record: Record) -> list[PlannedShot]:

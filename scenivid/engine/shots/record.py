@@ -59,8 +59,6 @@ class Record:
     """`digest_look` of the run's settings."""
     resolved: Mapping[str, str]
     """The result of `digest_resolved`."""
-    forced: Sequence[int]
-    """The frames of the entries with `cut = true`."""
     shots: Sequence[ShotStart]
     """Empty if they can't be copied."""
     looks: Sequence[str]

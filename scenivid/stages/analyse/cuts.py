@@ -9,9 +9,7 @@ lighting. Every stage forgets its shot at a cut, so the return from a cutaway is
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
 import cv2
 import numpy as np
@@ -29,8 +27,9 @@ _CORRELATION_SIZE = (54, 96)
 """Height and width, in pixels, at which two frames are correlated."""
 _MIN_SCORE = 10.0
 """Content score below which two frames are never different shots (PySceneDetect's default cut is 27)."""
-_MIN_SCORE_RATIO = 2.5
-"""Factor by which a cut's score exceeds the median of the recent ones. Motion builds up more slowly."""
+_MIN_SCORE_RATIO = 2.35
+"""Factor by which a cut's score exceeds the median of the recent ones. Motion builds up more slowly, while
+a cut out of fast motion at a low frame rate has about 2.5."""
 _HIGH_PASS_SIGMA = 3.0
 """Standard deviation, in pixels, of the blur that is subtracted to ignore changes of lighting."""
 SAME_SCENE = 0.5
@@ -43,8 +42,6 @@ _RETURN_MARGIN = 0.25
 """Correlation by which a frame that ends a cutaway is nearer to the frames before it than to the cutaway."""
 _HISTORY = 4
 """Past frames to compare with. After a blank flash that is shorter, the old scene is recognised."""
-CONTEXT_FRAMES = _HISTORY + 1
-"""Frames that a detector needs to see before it judges as one that has seen the whole video."""
 BLANK_CONTRAST = 0.012
 """Contrast below which a frame is blank."""
 _CONTRAST_AFTER_BLANK = 0.1
@@ -90,30 +87,6 @@ class CutDetector:
         self._shot_frames = 1 if begins else self._shot_frames + 1
         self._last = image
         return begins
-
-    def state(self) -> Mapping[str, NDArray[Any]]:
-        """The state, as named arrays; empty before the first frame."""
-        if self._last is None:
-            return {}
-        return {
-            "count": np.array(self._shot_frames),
-            "image": self._last,
-            "thumbs": np.stack([stats.thumb for stats in self._past]),
-            "scores": np.array([stats.score for stats in self._past]),
-            "contrasts": np.array([stats.contrast for stats in self._past]),
-        }
-
-    def restore(self, state: Mapping[str, NDArray[Any]]) -> None:
-        """Continue from what `state` returned."""
-        self.__init__()  # type: ignore[misc]
-        if not state:
-            return
-        self._last = state["image"]
-        self._shot_frames = int(state["count"])
-        rows = zip(state["thumbs"], state["scores"], state["contrasts"], strict=True)
-        self._past.extend(
-            _FrameStats(thumb, float(score), float(contrast)) for thumb, score, contrast in rows
-        )
 
     def _measure(self, image: BgrThumbnail) -> _FrameStats:
         score = 0.0

@@ -10,13 +10,14 @@ from fastapi import APIRouter, Depends, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
 from pydantic import Field
 
+from scenivid.engine.preview.cuts import check_entries
+from scenivid.engine.shots.entries import read_entries
 from scenivid.errors import ConfigError, InputError
 from scenivid.exports.export import CHOICES, CROP_PATTERN, Export
 from scenivid.ui.api.messages import JOB_OPTIONS, Body, JobBody, User, inline_file
 from scenivid.ui.api.times import resolve_request
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
-from scenivid.ui.cuts import check_shot_times
 from scenivid.ui.estimate import estimate, output_size
 from scenivid.ui.export_preview import preview_export
 from scenivid.ui.images import poster
@@ -55,7 +56,8 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
     def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
         choices = body.choices(is_job=True)
         source = service.sources.find(user, body.source, choices)
-        check_shot_times(source, choices)
+        if entries := read_entries(choices.shots):
+            check_entries(source, entries, source.title)
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 

@@ -23,7 +23,7 @@ from scenivid.video.reading.clips import (
 )
 from scenivid.video.reading.decoding import decode, decoder_threads, deinterlace_frames
 from scenivid.video.reading.diagnostics import ReadDiagnostics
-from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.reader import VideoReader, thumbnail_info, thumbnail_size
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.decoded import decode_timeline
 from scenivid.video.reading.timestamps.timeline import Timeline, advise_duration, format_seconds
@@ -157,17 +157,24 @@ def reader_from_frames(
 ) -> VideoReader:
     """Wrap a source of decoded frames in a `VideoReader`, which describes the other arguments."""
 
+    def to_thumbnails(decoded: Iterator[VideoFrame]) -> Iterator[Clip]:
+        unreported = ReadDiagnostics(info.path)
+        return frames_to_sdr_clips(decoded, thumbnail_info(info), 1, unreported, thumbnail_size(info))
+
+    def watched(diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        return reader.show_to_watcher(frames(diagnostics), to_thumbnails)
+
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        return frames_to_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
+        return frames_to_clips(watched(diagnostics), info, batch, diagnostics, reader.size)
 
     def produce_sdr(
         batch: int, diagnostics: ReadDiagnostics, selected: Container[int] | None = None
     ) -> Generator[Clip, None, None]:
-        wanted = (one for n, one in enumerate(frames(diagnostics)) if selected is None or n in selected)
+        wanted = (one for n, one in enumerate(watched(diagnostics)) if selected is None or n in selected)
         return frames_to_sdr_clips(wanted, info, batch, diagnostics, reader.size)
 
     def produce_stored(batch: int, diagnostics: ReadDiagnostics) -> Generator[StoredClip, None, None]:
-        return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
+        return frames_to_stored_clips(watched(diagnostics), info, batch, diagnostics, reader.size)
 
     stored = produce_stored if supports_stored_clips(info) else None
     reader = VideoReader(info, decoder, count, produce, initial, initial.strict, stored, seeks)

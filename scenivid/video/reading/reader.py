@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Generator, Iterator
 from contextlib import ExitStack, closing
+from dataclasses import replace
 from functools import partial
-from typing import Any, Self
+from typing import Any, Protocol, Self, TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -21,6 +22,20 @@ from scenivid.video.tonemap import as_sdr
 
 _CLIPS_AHEAD = 1
 """Clips decoded in advance. One is enough to overlap with other work, since the decoder buffers too."""
+_THUMBNAIL_SIDE = 256
+"""Longer side, in pixels, of the thumbnails that a `Watcher` gets."""
+_Decoded = TypeVar("_Decoded")
+
+
+class Watcher(Protocol):
+    """Sees each decoded frame as a thumbnail, whatever the size and the format in which the frame is read."""
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether it needs no more frames."""
+
+    def record(self, thumbnails: Iterator[Clip]) -> Generator[object, None, None]:
+        """Take one thumbnail in each step."""
 
 
 class VideoReader:
@@ -72,6 +87,8 @@ class VideoReader:
         """The timestamps of a whole video file, with which it can be opened again cheaply."""
         self.size: tuple[int, int] | None = None
         """Height and width to which frames are scaled, if it is set before reading."""
+        self.watcher: Watcher | None = None
+        """It sees the frames of PyAV and of image sequences, if it is set before reading."""
         self.companions = ExitStack()
         """Other readers of the same source, which are closed with this one."""
         self._diagnostics = self._known
@@ -138,6 +155,21 @@ class VideoReader:
             self._ahead.close()
             self._ahead = None
 
+    def show_to_watcher(
+        self, frames: Iterator[_Decoded], to_clips: Callable[[Iterator[_Decoded]], Iterator[Clip]]
+    ) -> Iterator[_Decoded]:
+        """Pass frames through. `to_clips` converts each one to an SDR clip for the watcher."""
+        if self.watcher is None or self.info.frames == 1 or self.watcher.is_complete:
+            yield from frames
+            return
+        pending: list[_Decoded] = []
+        thumbnails = map(Resizer(thumbnail_size(self.info)), to_clips(iter(pending.pop, None)))
+        with closing(self.watcher.record(thumbnails)) as steps:
+            for frame in frames:
+                pending.append(frame)
+                next(steps)
+                yield frame
+
     def _to_srgb(self, clip: AnyClip) -> AnyClip:
         return clip_to_srgb(clip, self.profile) if self.profile and isinstance(clip, Clip) else clip
 
@@ -168,3 +200,16 @@ class VideoReader:
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         self.close()
+
+
+def thumbnail_size(info: VideoInfo) -> tuple[int, int]:
+    """The height and width of a source's thumbnails. They are even, which speeds up tone mapping."""
+    scale = _THUMBNAIL_SIDE / max(info.height, info.width)
+    if scale >= 1:
+        return info.height, info.width
+    return max(2, 2 * round(scale * info.height / 2)), max(2, 2 * round(scale * info.width / 2))
+
+
+def thumbnail_info(info: VideoInfo) -> VideoInfo:
+    """The description by which thumbnails are converted, which has the same tone curve in every run."""
+    return replace(info, color=replace(info.color, tone_map="standard"))

@@ -17,10 +17,7 @@ from small_runs import read_array
 from scenivid import ConfigError, ScenividError, StylizeSettings, frames, list_shots, stylize
 from scenivid.cli import cli
 from scenivid.engine import session
-from scenivid.engine.shots import plan
-from scenivid.engine.shots.detection import find_cuts
 from scenivid.engine.shots.looks import settings_for_entry
-from scenivid.stages.analyse.cuts import CONTEXT_FRAMES
 from scenivid.stages.shots import SegmentLengths
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full")
@@ -53,19 +50,6 @@ def test_the_printed_file_has_each_shot_and_changes_nothing(video):
         stylize(video, plain, CEL, style=style)
         stylize(video, with_file, CEL, style=style, shots=file)
         assert plain.read_bytes() == with_file.read_bytes()
-
-
-def test_a_listed_cut_that_a_run_misses_is_checked_without_listing_all_again(video, monkeypatch):
-    frames_read, find = [], plan.find_cuts_on_host
-
-    def count(reader, settings):
-        frames_read.append(reader.frames)
-        return find(reader, settings)
-
-    monkeypatch.setattr(plan, "find_cuts", lambda *arguments: iter([*find_cuts(*arguments)][:-1]))
-    monkeypatch.setattr(plan, "find_cuts_on_host", count)
-    render(video, "out.mkv", shots=[{"at": f"{first}f"} for first, _ in DETECTED])
-    assert frames_read == [CONTEXT_FRAMES + 9]
 
 
 @pytest.mark.parametrize("options", [{"exposure": 0.5}, {"style": "none"}, {"twos": True}, {"style": "ink"}])
@@ -149,7 +133,7 @@ def test_a_stopped_run_is_not_resumed_with_other_entries(video):
         ('at = "1"\nexposure = 9', "exposure must be -4 to 4"),
         ('at = "1"\ncut = "yes"', "cut must be true or false"),
         ('at = "0.3"\nink = 0', r"same shot as entry 1 \(at 0.1\)"),
-        ('at = "0.3"', "same shot as entry 1"),
+        ('at = "0.1"', "same shot as entry 1"),
         ('at = "2"', "beyond the end"),
         ("at = 00:00:02.5", "beyond the end"),
         ('at = "1"\nexposure = "1"', "write exposure = 1 without quotes"),

@@ -33,10 +33,12 @@ from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.cutouts import fill_transparent
 from scenivid.video.reading.images.likeness import choose_order, make_thumbnail
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile, to_srgb
-from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.reader import VideoReader, thumbnail_info, thumbnail_size
+from scenivid.video.reading.resize import Resizer
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
 from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
+from scenivid.video.tonemap import as_sdr
 
 _MAX_LISTED = 5
 """Files that a message lists."""
@@ -193,8 +195,13 @@ def listed_images_reader(
                     raise
                 diagnostics.damage(str(exc), 1)
 
+    def to_thumbnails(frames: Iterator[tuple[int, npt.NDArray[Any]]]) -> Iterator[Clip]:
+        resize = Resizer(thumbnail_size(info))
+        return (as_sdr(resize(_make_clip([frame], info)), thumbnail_info(info)) for frame in frames)
+
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        return (_make_clip(list(group), info) for group in batched(read_frames(diagnostics), batch))
+        frames = reader.show_to_watcher(read_frames(diagnostics), to_thumbnails)
+        return (_make_clip(list(group), info) for group in batched(frames, batch))
 
     reader = VideoReader(info, "images", len(indices), produce, initial, settings.strict, seeks=True)
     reader.seconds = np.arange(len(info.names)) / float(info.rate_hz)

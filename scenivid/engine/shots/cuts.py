@@ -1,0 +1,164 @@
+"""The one list of a source's scene cuts, which every command and interface uses.
+
+It is filled only as far as somebody asks, and is cached by the source's content. A reader that decodes the
+frames anyway fills it on the way, so a run decodes nothing twice, and a pipe has the cuts of a file.
+"""
+
+from __future__ import annotations
+
+import time
+import zlib
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import closing
+from copy import copy
+from fractions import Fraction
+from functools import cached_property, lru_cache
+from math import inf
+from pathlib import Path
+
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.engine.resume.fingerprint import file_digest, identify_input
+from scenivid.machine.compiled_cache import cut_cache, entry_name, file_checksum
+from scenivid.pixels import Clip
+from scenivid.stages.analyse import cuts as detection
+from scenivid.video.colour_conversion import Lut
+from scenivid.video.random_access import SEEK_DISTANCE, frame_index_at
+from scenivid.video.reading.reader import VideoReader, thumbnail_info, thumbnail_size
+from scenivid.video.reading.settings import ReadSettings
+from scenivid.video.sampling import read_frames
+
+_UNKNOWN, _NO_CUT, _CUT = range(3)
+"""What is known about a frame. One that can't be decoded stays unknown."""
+_WARM_UP = 12
+"""Frames that the detector sees before its decisions count. It remembers four, and its decisions on those."""
+
+
+class SourceCuts:
+    """Says which frames of a source begin a shot. Frames count from the source's first; not thread-safe."""
+
+    def __init__(
+        self,
+        source: VideoReader,
+        reading: ReadSettings,
+        lut: Path | None = None,
+        edits: Mapping[int, bool] | None = None,
+    ) -> None:
+        """The range and the size of `source` don't matter. Log footage needs its `lut` for its contrast.
+
+        `edits` are the frames at which the user has added (True) or removed (False) a cut.
+        """
+        self.edits = edits or {}
+        self._source = source
+        self._reading = reading
+        self._lut = None if source.info.color.hdr else lut  # thumbnails are tone-mapped already
+        self._piped: set[Fraction] = set()
+        """The timestamps of the cuts in a pipe, whose frames have no indices."""
+        self._search: Generator[int, None, None] | None = None
+        self._searched = range(0)
+
+    @classmethod
+    def watch(cls, reader: VideoReader, reading: ReadSettings, lut: Path | None = None) -> SourceCuts:
+        """Return the cuts that a reader records. The first call must precede the reading."""
+        if not isinstance(reader.watcher, cls):
+            reader.watcher = cls(reader, reading, lut)
+        return reader.watcher
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every frame has been decoded and judged."""
+        return self._source.seconds is not None and bool(self._states.all())
+
+    def begins_shot(self, pts: Fraction) -> bool:
+        """Whether a frame does. In a pipe, the reader must have reached it."""
+        if self._source.seconds is None:
+            return pts in self._piped
+        return self._is_cut(frame_index_at(self._source, pts))
+
+    def between(self, first: int, last: int) -> list[int]:
+        """The frames after `first` and up to `last` that begin a shot."""
+        with closing(self):
+            return [frame for frame in range(first + 1, last + 1) if self._is_cut(frame)]
+
+    def separate(self, first: int, last: int, deadline: float = inf) -> bool:
+        """Whether a cut follows `first`, up to `last`; also true once `time.monotonic` passes `deadline`."""
+        with closing(self):
+            return any(time.monotonic() > deadline or self._is_cut(one) for one in range(first + 1, last + 1))
+
+    def detects(self, frame: int) -> bool:
+        """Whether a frame begins a shot without the `edits`."""
+        if self._states[frame] == _UNKNOWN:
+            self._search_to(frame)
+        elif frame > self._searched.stop + SEEK_DISTANCE:
+            self.close()
+        return bool(self._states[frame] == _CUT)
+
+    def record(self, thumbnails: Iterator[Clip]) -> Generator[int, None, None]:
+        """Judge consecutive frames, and yield the index of each. This is the only search for cuts."""
+        detector = detection.CutDetector()
+        clips = thumbnails if self._lut is None else map(Lut(self._lut), thumbnails)
+        try:
+            for seen, clip in enumerate(clips):
+                (is_cut,) = detector.cuts(clip)
+                if self._source.seconds is None:
+                    frame = seen
+                    self._piped.update(clip.pts if is_cut else ())
+                else:
+                    frame = frame_index_at(self._source, clip.pts[0])
+                    if seen >= min(frame, _WARM_UP) and self._states[frame] == _UNKNOWN:
+                        self._states[frame] = _CUT if is_cut else _NO_CUT
+                yield frame
+        finally:
+            if self._source.seconds is not None:
+                cut_cache().write(self._key, zlib.compress(self._load().tobytes()))
+
+    def close(self) -> None:
+        """End a search that `begins_shot` has left open. Closing the source does so too."""
+        if self._search is not None:
+            self._search.close()
+        self._search, self._searched = None, range(0)
+
+    def _is_cut(self, frame: int) -> bool:
+        return self.edits[frame] if frame in self.edits else self.detects(frame)
+
+    def _search_to(self, frame: int) -> None:
+        """Decode a frame that no reader has recorded, such as one of the first few of an excerpt."""
+        if self._search is None or not self._searched.start <= frame <= self._searched.stop + SEEK_DISTANCE:
+            self.close()
+            self._search, self._searched = self._read_from(max(0, frame - _WARM_UP)), range(frame, 0)
+            self._source.companions.callback(self.close)
+        while self._searched.stop <= frame:
+            self._searched = range(self._searched.start, next(self._search, len(self._states)) + 1)
+
+    def _read_from(self, first: int) -> Generator[int, None, None]:
+        source = copy(self._source)
+        source.info, source.profile = thumbnail_info(source.info), b""
+        frames = range(first, len(self._states))
+        with closing(read_frames(source, frames, thumbnail_size(source.info), self._reading, None)) as read:
+            yield from self.record(clip for _, clip in read)
+
+    @cached_property
+    def _key(self) -> str:
+        info = self._source.info
+        read_as = info.frames, info.names, self._reading.deinterlace, self._lut and file_digest(self._lut)
+        return entry_name(identify_input(info.path), read_as, file_checksum(detection.__file__))
+
+    @cached_property
+    def _states(self) -> NDArray[np.uint8]:
+        return self._load()
+
+    def _load(self) -> NDArray[np.uint8]:
+        """Add what other processes have found to what this one has."""
+        assert self._source.seconds is not None
+        states = _shared_states(self._key, len(self._source.seconds))
+        if stored := cut_cache().read(self._key):
+            found = np.frombuffer(zlib.decompress(stored), np.uint8)
+            np.copyto(states, found, where=states < found)
+        return states
+
+
+@lru_cache(maxsize=16)
+def _shared_states(key: str, frames: int) -> NDArray[np.uint8]:
+    """The state of each frame of a source, for all searches of this process."""
+    return np.full(frames, _UNKNOWN, np.uint8)
