@@ -183,6 +183,7 @@ class ShotTracker:
     def restore(self, state: State) -> None:
         """Begin a segment with what `state` returned."""
         self._continues = state.get("continues", False)
+        self._live_cuts = CutDetector(self._continues)
         self._bars, self._count = BarDetector(), 0
         if state:  # a run without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None

@@ -21,7 +21,8 @@ RATE_HZ = 24
 
 
 def _build(**options):
-    reader = SimpleNamespace(info=SimpleNamespace(rate_hz=RATE_HZ, path=Path("-")), seconds=None)
+    info = SimpleNamespace(rate_hz=RATE_HZ, path=Path("-"), color=SimpleNamespace(hdr=False))
+    reader = SimpleNamespace(info=info, seconds=None, watcher=None)
     settings = StylizeSettings(inference_size="full", **options)
     return build(Request(settings, SIZE, reader=reader, segment_lengths=SegmentLengths(7)))
 

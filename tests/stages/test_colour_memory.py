@@ -7,6 +7,7 @@ import tempfile
 from dataclasses import replace
 from fractions import Fraction
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import cv2
 import numpy as np
@@ -16,6 +17,7 @@ from small_runs import Stop, read_array
 import scenivid
 from scenivid.engine import session, spool
 from scenivid.engine.build import Request, build
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.pixels import Clip
 from scenivid.stages.colour_memory.history import Link, Observation, Sample, extend_history
 from scenivid.stages.colour_memory.look_ahead import LookAhead
@@ -50,7 +52,8 @@ def deflicker(source, styled, every=1, options=(), **fields):
     )
     settings = scenivid.StylizeSettings(style="none", flow="dis", **dict(options))
     fields = {"reader": SimpleNamespace(info=SimpleNamespace(rate_hz=RATE))} | fields
-    chain = build(Request(settings, SIZE, prestylized=prestylized, **fields))
+    with patch.object(SourceCuts, "watch", return_value=SimpleNamespace(begins_shot=None)):
+        chain = build(Request(settings, SIZE, prestylized=prestylized, **fields))
     clips = [Clip(frame[None], (Fraction(index, RATE),)) for index, frame in enumerate(to_bytes(source))]
     with chain.running(chain.parts(clips), Stopwatch()) as results:
         return np.concatenate([part.result.array for part in results]).astype(float)

@@ -66,13 +66,15 @@ class _FrameStats:
 class CutDetector:
     """Finds the first frame of each shot, without look-ahead and in constant memory."""
 
-    def __init__(self) -> None:
+    def __init__(self, continues: bool = False) -> None:
+        """The first frame begins a shot, unless it `continues` one."""
+        self._continues = continues
         self._past: deque[_FrameStats] = deque(maxlen=_HISTORY)
         self._shot_frames = 0
         self._last: BgrThumbnail | None = None
 
     def cuts(self, clip: Clip) -> list[bool]:
-        """For each frame of `clip`, whether it begins a shot; the very first frame always does."""
+        """For each frame of `clip`, whether it begins a shot."""
         return [self.is_cut(thumbnail(frame)) for frame in clip.array]
 
     def is_cut(self, image: BgrThumbnail) -> bool:
@@ -82,7 +84,8 @@ class CutDetector:
             image: as from `thumbnail`. It is kept, so don't modify it afterwards.
         """
         stats = self._measure(image)
-        begins = not self._past or _begins_shot(stats, list(self._past), self._shot_frames)
+        past = list(self._past)
+        begins = _begins_shot(stats, past, self._shot_frames) if past else not self._continues
         self._past.append(stats)
         self._shot_frames = 1 if begins else self._shot_frames + 1
         self._last = image
