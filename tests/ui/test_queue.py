@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import replace
 from pathlib import Path
 
@@ -156,6 +157,22 @@ def test_a_job_whose_end_the_killed_server_didnt_see_is_done(
     (before.queue.jobs.folder(job) / job.result).write_bytes(b"whole")
     after = make_service(tmp_path, children)
     assert _state(after, job) == "done"
+
+
+def test_the_time_of_a_job_is_that_of_all_its_runs_without_the_pauses(
+    tmp_path: Path, source: SourceFile, children: FakeChildren
+) -> None:
+    queue = make_service(tmp_path, children).queue
+    job = queue.submit("me", source, Choices())
+    job = transition(transition(job, "running", started=100.0), "stopped", finished=107.0)
+    job = transition(transition(job, "queued"), "stopped", finished=200.0)  # cancelled while it waited
+    queue.jobs.save(transition(transition(job, "queued"), "running", started=300.0))
+    queue.jobs.result(job).write_bytes(b"whole")
+    (queue.jobs.folder(job) / "report.json").write_text('{"seconds": 1.0}')
+    for path in queue.jobs.folder(job).iterdir():
+        os.utime(path, (305, 305))
+    queue = make_service(tmp_path, children).queue
+    assert queue.jobs.as_json(queue.get("me", job.id))["seconds"] == 12
 
 
 def test_a_damaged_record_is_left_alone_and_the_others_load(

@@ -68,6 +68,8 @@ class UiJob:
     """Files of the painted keyframes."""
     files: Files = field(default_factory=dict)
     """Files of the uploaded sky, mask and reference image."""
+    earlier_seconds: float = 0.0
+    """The time that it ran before it was last started."""
     propagation_seconds: float = 0.0
     """The time that its keyframes took to propagate before it was submitted."""
     updates: bool = False
@@ -88,6 +90,11 @@ class UiJob:
         """The command that gives the same result in a terminal, with the user's own file names."""
         source = self.title if self.source.startswith("upload:") else str(self.source_path)
         return self.choices.command(source, self.result, self.still, self.files)
+
+    @property
+    def run_seconds(self) -> float:
+        """The time of its last run, which unlike the report's includes the start of the process."""
+        return self.finished - self.started if self.started and self.finished else 0.0
 
     def _painted_values(self, folder: Path) -> list[str]:
         """Return the folder of the keyframes' copies, or each file if any is bound to a time."""
@@ -169,9 +176,7 @@ class JobStore:
         # That a format can't be resumed says nothing about a finished job.
         notes = [note for note in report.get("notes", ()) if Note.NOT_RESUMABLE not in note]
         folders = [path.parent for path in job.files.values()]
-        seconds = report.get("seconds")
-        if done and job.pictures and job.started and job.finished:  # with its start, which no warm-up hides
-            seconds = job.propagation_seconds + job.finished - job.started
+        seconds = job.propagation_seconds + job.earlier_seconds + job.run_seconds if done else None
         hint = None if job.error is None else explain_error(job.error)
         return {
             "id": job.id,
@@ -212,6 +217,12 @@ def transition(job: UiJob, state: JobState, **changes: Any) -> UiJob:
     }
     if state not in allowed[job.state]:
         raise ConfigError(f"job {job.number} is {job.state}: it can't become {state}")
+    if state == "queued":
+        changes |= {
+            "earlier_seconds": job.earlier_seconds + job.run_seconds,
+            "started": None,
+            "finished": None,
+        }
     return replace(job, state=state, **changes)
 
 

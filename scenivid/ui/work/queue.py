@@ -143,7 +143,7 @@ class Queue(ChildRunner):
         """Queue a stopped or failed job to continue where it was; raise `ConfigError` for any other."""
         with self._changed:
             job = self.get(user, job_id)
-            return self._update(transition(job, "queued", finished=None, error=None))
+            return self._update(transition(job, "queued", error=None))
 
     def remove(self, user: str, job_id: str, undo: bool = False) -> None:
         """Delete a job and its result, unless it is running; with `undo`, it can be restored for an hour."""
@@ -190,10 +190,9 @@ class Queue(ChildRunner):
     def _recover(self, job: UiJob) -> UiJob:
         if job.state != "running":
             return job
-        if self.jobs.result(job).exists() and not job.updates:  # it appears only when it is complete
-            job = transition(job, "done", finished=self._clock())
-        else:
-            job = transition(job, "queued")
+        last_write = max(path.lstat().st_mtime for path in self.jobs.folder(job).iterdir())
+        is_done = self.jobs.result(job).exists() and not job.updates  # it appears only when it is complete
+        job = transition(replace(job, finished=last_write), "done" if is_done else "queued")
         self.jobs.save(job)
         return job
 
