@@ -185,16 +185,22 @@ def test_an_unusable_file_is_reported_at_once(page: sync_api.Page, tmp_path: Pat
     wrong[:] = [text for text in wrong if "status of 422" not in text and "status of 507" not in text]
 
 
-def test_a_removed_job_can_be_restored(page: sync_api.Page, clip: Path) -> None:
+def test_a_double_click_removes_one_job_and_each_can_be_restored(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
-    paint(page)
+    for style in "ink", "cel", "scene":
+        page.get_by_role("radio", name=style, exact=True).check()
+        paint(page)
     film = page.locator(".card")
+    for left in 2, 1:
+        film.get_by_role("button", name="Delete").last.dblclick(delay=150)
+        expect(film).to_have_count(left)
     film.get_by_role("button", name="Delete").click()
     expect(film).to_have_count(0)
     page.locator(".wipe[data-view=still]").wait_for()  # its files are gone: back to the still
     expect(page.locator("#start")).to_be_visible()  # it could be painted again
-    page.get_by_role("button", name="Undo").click()
-    expect(film).to_have_attribute("data-state", "done")
+    for count in 1, 2, 3:
+        page.get_by_role("button", name="Undo").click()
+        expect(page.locator(".card[data-state=done]")).to_have_count(count)
 
 
 def test_a_job_resumes_in_the_web_ui_after_a_server_restart(

@@ -30,6 +30,7 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     page.get_by_role("button", name="Save as style").click()
     kept = page.get_by_role("radio", name="cel 100 %")
     expect(kept).to_be_checked()
+    page.get_by_role("radio", name="cel", exact=True).check()  # although its options are the same
     page.get_by_role("radio", name="gouache").check()
     page.get_by_role("button", name="Compare: cel 100 %").click()
     expect(page.locator(".wipe figcaption")).to_have_text("cel 100 %gouache 100 %")
@@ -44,6 +45,9 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#start")).to_be_visible()  # which isn't painted yet
     page.get_by_role("button", name="Open: walk-cel.mp4").click()
+    page.locator(".wipe[data-view=result]").wait_for()
+    expect(page.get_by_role("radio", name="gouache")).to_be_checked()
+    page.get_by_role("button", name="Use its options").click()
     expect(kept).to_be_checked()  # as it was painted
     expect(page.locator(".actions")).to_have_attribute("data-state", "done")
 

@@ -159,6 +159,10 @@ def test_notes_name_no_command_line_option(page, clip):
         "No person was found for --only people, so nothing was stylized.",
         "decord loses the rotation; --decoder pyav keeps it",
         "1 subtitle track omitted; pass --codec ffv1 to keep it",
+        "--line-width and --layers have no effect on this style: use --style scene, ink or anime",
+        "scene is drawn with --layers off, because a model is missing",
+        "The scene model is missing. To get it, run `scenivid weights fetch faces`.",
+        "a--b.png: extend the range (scenivid frame), or pass --propagation flow",
     ]
 
     def with_notes(route):
@@ -172,7 +176,11 @@ def test_notes_name_no_command_line_option(page, clip):
     page.route("**/api/stills", with_notes)
     bring(page, clip)
     page.get_by_role("radio", name="People").check()
-    expect(page.locator(".messages")).to_have_text("No person was found. 1 subtitle track omitted")
+    expect(page.locator(".messages")).to_have_text(
+        "No person was found. 1 subtitle track omitted Line width and layers have no effect on this style "
+        "Scene is drawn with layers off, because a model is missing The scene model is missing. "
+        "A--b.png: extend the range"
+    )
     page.unroute_all(behavior="ignoreErrors")
 
 

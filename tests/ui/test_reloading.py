@@ -87,3 +87,16 @@ def test_a_double_click_saves_or_deletes_one_style_and_deleting_can_be_undone(pa
     expect(page.locator(".preset > :first-child")).to_have_text(["first"])
     page.keyboard.press("Enter")
     expect(page.locator(".preset > :first-child")).to_have_text(["second", "first"])
+    for name in "first", "second":  # they have the same options
+        page.get_by_role("radio", name=name).check()
+
+
+def test_a_built_in_tile_leaves_a_saved_style_that_is_based_on_it(page, clip):
+    bring(page, clip)
+    brightness = page.get_by_label("Brightness", exact=True)
+    brightness.fill("0.5")
+    page.get_by_text("Your styles").click()
+    page.get_by_role("button", name="Save as style").click()
+    expect(page.get_by_role("radio", name="anime 100 %")).to_be_checked()
+    page.get_by_role("radio", name="anime", exact=True).check()
+    expect(brightness).to_have_value("0")

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from pages import bring, first, needs_browser, options_sheet, paint, shot, sync_api, violations
+from pages import bring, first, needs_browser, options_sheet, paint, shot, sync_api, until, violations
 from servers import h264_clip
 from test_editing import jobs
 from test_editing import page as page
@@ -11,6 +11,11 @@ from test_front_end import LOCALES
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
+
+PAUSE_OUTSIDE_SHOT_2 = """() => {
+    const index = document.querySelector(".track input").valueAsNumber;
+    return (index < 12 || index >= 24) && (document.querySelector(".play").click(), true);
+}"""
 
 
 @pytest.fixture
@@ -49,14 +54,18 @@ def test_a_shot_gets_its_own_options_which_survive_a_reload_until_one_click_rese
         page.get_by_role("button", name="Next shot").click()
     expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
     page.reload()
+    expect(page.locator(".shot-switch [role=status]")).to_have_text("Shot 3")
     paint(page)
     settings = jobs(page)[0]["settings"]
     assert (settings["style"], settings["exposure"]) == ("anime", None)
     assert settings["shots"] == [{"at": 0.75, "style": "scene", "exposure": 0.5}]
-    page.get_by_role("button", name="The shot at 0:00.50 has its own options").click()
+    bar = page.get_by_role("button", name="The shot at 0:00.50 has its own options")
+    assert page.viewport_size["width"] > 800 or bar.bounding_box()["height"] >= 24
+    bar.click()
     page.get_by_role("button", name="Reset this shot").click()
     expect(page.locator(".mark_shot")).to_have_count(0)
-    page.locator(".results .poster").click()  # a job brings its shots back
+    page.locator(".results .poster").click()
+    page.get_by_role("button", name="Use its options").click()
     expect(page.locator(".mark_shot")).to_have_count(1)
 
 
@@ -125,16 +134,63 @@ def test_200_shots_can_be_stepped_through_before_all_are_found_in_every_language
     expect(page.get_by_role("radio", name="All shots")).to_be_focused()
 
 
-def test_a_repair_plays_from_its_shot_and_its_result_says_that_a_shot_has_changed(visit, clip):
+def test_a_repair_plays_from_its_shot_which_stays_chosen_and_no_result_discards_the_next_edit(visit, clip):
     page = visit()
     bring(page, clip)
-    click_timeline(page, 0.9)
+    click_timeline(page, 0.5)
     page.get_by_role("radio", name="This shot").check()
     page.get_by_role("radio", name="scene", exact=True).check()
-    page.route("**/api/jobs/*/views", lambda route: None)  # so that the playhead stays where playback begins
+    held, playhead = [], page.get_by_label("Frame", exact=True)
+    page.route("**/api/jobs/*/views", lambda route: held.append(route), times=1)  # playback waits for it
     paint(page)
-    expect(page.get_by_label("Frame", exact=True)).to_have_value("24")
+    expect(playhead).to_have_value("12")
     expect(page.locator(".results .card")).to_contain_text("changed shots: 1")
+    first(page, held).continue_()
+    until(page, PAUSE_OUTSIDE_SHOT_2)
+    brightness = page.get_by_label("Brightness", exact=True)
+    brightness.fill("0.5")
+    assert 12 <= int(playhead.input_value()) < 24
+    page.get_by_label("Trim end").fill("30")  # this shows the third shot, without choosing it
+    expect(page.locator(".shot-switch [role=status]")).to_have_text("Shot 2")
+    page.locator(".results .poster").click()
+    page.locator(".wipe[data-view=result]").wait_for()
+    expect(brightness).to_have_value("0.5")
+    page.get_by_role("button", name="Use its options").click()
+    expect(brightness).to_have_value("0")
+    page.get_by_role("button", name="Undo").click()
+    paint(page)
+    settings = jobs(page)[1]["settings"]
+    assert (settings["shots"], settings["duration"]) == (
+        [{"at": 0.75, "style": "scene", "exposure": 0.5}],
+        1.25,
+    )
+
+
+def test_two_tabs_share_the_edits_of_a_clip_and_each_keeps_its_shot_and_its_style(visit, clip, tmp_path):
+    page = visit()
+    bring(page, clip)
+    with page.context.new_page() as other:
+        other.goto(page.url)
+        for tab, fraction, style in (page, 0.1, "scene"), (other, 0.9, "gouache"):
+            tab.bring_to_front()
+            tab.get_by_role("radio", name="All shots").check()
+            tab.get_by_role("radio", name="ink" if tab is page else "cel", exact=True).check()
+            click_timeline(tab, fraction)
+            tab.get_by_role("radio", name="This shot").check()
+            tab.get_by_role("radio", name=style, exact=True).check()
+        bring(other, h264_clip(tmp_path / "b.mp4", frames=2))
+        expect(other.locator(".files .pending")).to_have_count(0)
+    page.get_by_label("Trim end").fill("30")
+    page.reload()
+    expect(page.locator(".files strong")).to_have_text(["a.mp4", "b.mp4"])
+    expect(page.locator(".shot-switch [role=status]")).to_have_text("Shot 1")
+    paint(page)
+    settings = jobs(page)[0]["settings"]
+    assert [settings["style"], *(entry["style"] for entry in settings["shots"])] == [
+        "ink",
+        "scene",
+        "gouache",
+    ]
 
 
 def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_cut(

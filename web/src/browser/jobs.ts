@@ -65,6 +65,7 @@ export class Jobs {
       estimated: null,
       cancelled: false,
     });
+    const { began } = running; // before the model is loaded, which the speed must not include
     let outcome: Partial<Job>;
     this.update(id, { state: "running", progress: { fraction: 0 } });
     try {
@@ -84,7 +85,7 @@ export class Jobs {
       const posterUrl = source.isImage ? url : await poster(this.find(id)?.latest?.image);
       outcome = {
         state: "done",
-        result: { url, name, bytes: blob.size, posterUrl, notes, seconds: (performance.now() - running.began) / 1000 },
+        result: { url, name, bytes: blob.size, posterUrl, notes, seconds: (performance.now() - began) / 1000 },
       };
     } catch (error) {
       outcome = { state: "failed", error: explained(error) };

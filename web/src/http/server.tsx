@@ -115,7 +115,7 @@ function Footer() {
     300,
   );
   async function freeSpace() {
-    [disk.value, removed.value] = [await post("disk/free", { keep }), null];
+    [disk.value, removed.value] = [await post("disk/free", { keep }), []];
   }
   return (
     <p class="row quiet">

@@ -4,13 +4,13 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Estimate, Job, Options, Progress } from "./backend.ts";
 import { Button, download, Icon, ProgressLine } from "./controls.tsx";
-import { Alert } from "./errors.tsx";
+import { Alert, jobError } from "./errors.tsx";
 import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
 import { canMeasure, showFlicker } from "./flicker.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
 import { KeyframeProgress } from "./paintings.tsx";
-import { choosingFaces, following, inspected, playResult, stop } from "./playback.ts";
+import { choosingFaces, following, inspected, playResult, stop, watched } from "./playback.ts";
 import { obstacle } from "./round-trip.ts";
 import {
   backend,
@@ -63,7 +63,7 @@ function watch(): void {
   stop();
   [awaited, following.value, failure.value] = [clip.value?.key, !editsShot.value, null];
   choosingFaces.value = false;
-  lastChanged.value = inspected.value = null;
+  lastChanged.value = inspected.value = watched.value = null;
 }
 
 /** Clips that are still being opened follow as soon as they are, with the settings of this moment. */
@@ -99,7 +99,7 @@ export async function retryWith(failed: Job, changes: Partial<Options>): Promise
 
 export function JobError() {
   const failed = targetJobs.value.find(one => one.state === "failed");
-  return <Alert error={failed?.error} onOffer={changes => retryWith(failed!, changes)} />;
+  return <Alert error={failed && jobError(failed)} onOffer={changes => retryWith(failed!, changes)} />;
 }
 
 export const progressOf = ({ state, progress }: Job): Progress =>
@@ -126,7 +126,10 @@ export function Actions() {
   );
   useLayoutEffect(() => {
     if (isBusy(job.value)) awaited = clip.value!.key;
-    else if (job.value?.state === "done" && awaited === clip.value!.key) ((awaited = undefined), playResult());
+    else if (job.value?.state === "done" && awaited === clip.value!.key) {
+      [awaited, watched.value] = [undefined, null];
+      playResult();
+    }
   }, [job.value?.id, job.value?.state]);
   const label = t(chosen[0]?.source?.isImage ? "stylize_image" : "stylize_video"),
     ticked = selectedClips.value;

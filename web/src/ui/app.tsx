@@ -4,8 +4,8 @@ import { render } from "preact";
 import { Actions, JobError } from "./actions.tsx";
 import type { Backend } from "./backend.ts";
 import { CameraActions, stream } from "./camera.tsx";
-import { addFiles, loadPresets, restoreClips } from "./clips.ts";
-import { Button, FileButton, Icon } from "./controls.tsx";
+import { addFiles, loadPresets } from "./clips.ts";
+import { Button, FileButton, Icon, ignoreSecondClicks } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
 import { ExportDialog } from "./exports.tsx";
 import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
@@ -15,7 +15,7 @@ import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
 import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
 import { choosingFaces, togglePlayback } from "./playback.ts";
-import { removed, Results } from "./results.tsx";
+import { removed, Results, WatchedResult } from "./results.tsx";
 import { RoundTripTasks } from "./round-trip.ts";
 import { CutSearch } from "./shots.tsx";
 import { NextKeyframe } from "./single-frame.tsx";
@@ -37,6 +37,7 @@ import {
 } from "./state.ts";
 import { load, store } from "./storage.ts";
 import { fullscreen, Timeline, Transport } from "./timeline.tsx";
+import { restoreClips } from "./tray.ts";
 import "./css/base.css";
 import "./css/stage.css";
 import "./css/page.css";
@@ -76,6 +77,7 @@ export async function mount(to: Backend): Promise<void> {
     .then(() => Promise.all([restoreClips(), loadPresets()]))
     .catch(report);
   acceptDrops();
+  ignoreSecondClicks();
   watchJobs();
   render(<App />, document.body);
 }
@@ -142,7 +144,7 @@ function App() {
         {editing ? <Editor /> : <Landing />}
         <ExportDialog />
         <FlickerDialog />
-        {(backend.persistent || jobs.value.length > 0 || removed.value) && <Results />}
+        {(backend.persistent || jobs.value.length > 0 || removed.value.length > 0) && <Results />}
       </main>
     </>
   );
@@ -184,6 +186,7 @@ function Messages() {
         <>
           <Alert error={clip.value?.error} />
           <JobError />
+          <WatchedResult />
         </>
       )}
       {Slot && <Slot />}

@@ -1,61 +1,43 @@
-/** Opening files, remembering them across reloads, and starting their jobs. */
-import { batch, effect } from "@preact/signals";
-import type { Failure, Job, Painting, ShotOptions, Source, Trim } from "./backend.ts";
+/** Opening files and results, and starting the jobs of files that were still being opened. */
+import { batch } from "@preact/signals";
+import type { Job, Painting, ShotOptions, Source } from "./backend.ts";
 import { localError, parseTime, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
-import { playResult } from "./playback.ts";
+import { playResult, watched } from "./playback.ts";
 import {
   backend,
   cameraOpen,
   capabilities,
   type Clip,
+  chosenFrames,
   clip,
   clips,
+  compared,
   currentKey,
   failure,
   frame,
-  imagesOf,
   jobOf,
   NEW_TRIP,
   optionsOf,
   playing,
   presets,
-  type Propagated,
   rangeOf,
   report,
   revision,
-  type RoundTrip,
   selectedClips,
   setOptions,
-  shotChosen,
   sourceIdOf,
   styleChanges,
   trimKey,
   trimTo,
   updateClip,
 } from "./state.ts";
-import { load, store } from "./storage.ts";
-
-/** A clip in `localStorage`, in the format of earlier versions. */
-type StoredClip = {
-  name: string;
-  title?: string;
-  ticked?: boolean;
-  seen: boolean;
-  mask?: string | null;
-  keep_face?: string[] | null;
-  character?: string[] | null;
-  shots?: ShotOptions[] | null;
-  part?: Partial<Trim>;
-  own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">;
-  trip?: RoundTrip;
-};
 
 let lastKey = 0;
 /** Files are opened one after the other. */
 let opening = Promise.resolve();
 
-const newClip = (title: string, more: Partial<Clip>): Clip => ({
+export const newClip = (title: string, more: Partial<Clip>): Clip => ({
   key: ++lastKey,
   title,
   selected: true,
@@ -72,15 +54,12 @@ const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModif
 
 export function showClip(next: Clip | undefined): void {
   batch(() => {
-    if (next?.key !== currentKey.value) {
-      updateClip(currentKey.value, { frame: frame.value });
-      shotChosen.value = false;
-    }
+    if (next?.key !== currentKey.value) updateClip(currentKey.value, { frame: frame.value });
     [currentKey.value, playing.value, cameraOpen.value, failure.value] = [next?.key ?? null, false, false, null];
     if (!next?.source) return;
     const [first, end] = rangeOf(next, next.source),
       poster = Math.ceil((next.source.poster ?? 0) * next.source.rate - 0.01);
-    frame.value = next.frame ?? Math.max(first, Math.min(poster, end - 1));
+    frame.value = next.frame ?? chosenFrames.value[next.source.id] ?? Math.max(first, Math.min(poster, end - 1));
   });
 }
 
@@ -166,13 +145,14 @@ export function removeClip({ key, source, opening }: Clip): void {
   opening?.abort();
   batch(() => {
     clips.value = clips.value.filter(one => one.key !== key);
+    if (source) chosenFrames.value = { ...chosenFrames.value, [source.id]: undefined };
     if (key === currentKey.value) showClip(clips.value[index] ?? clips.value.at(-1));
   });
   if (source) backend.close?.(source.id);
 }
 
 /** The painting that an entry of the option `painted` stands for. */
-function toPainting(entry: string, known: Painting[] = []): Painting {
+export function toPainting(entry: string, known: Painting[] = []): Painting {
   const [image, seconds] = entry.split("@"),
     time = seconds ? Number(seconds) : null;
   return { ...known.find(one => one.image === image && one.time === time), image, time, problem: null };
@@ -182,16 +162,25 @@ function toPainting(entry: string, known: Painting[] = []): Painting {
 const inSeconds = (entry: ShotOptions, { rate }: Source): ShotOptions =>
   typeof entry.at === "number" ? entry : { ...entry, at: parseTime(String(entry.at).replace(/s$/, ""), rate) };
 
-/** Goes back to the clip and the options of a job, and plays its result. */
-export async function openJob({
+/** Goes to the clip of a job and plays its result. That changes no option. */
+export async function watchJob({ id, source }: Job): Promise<void> {
+  const listed = clips.value.find(one => one.source?.id === source.id);
+  if (!listed) addSource(await backend.find!(source.id));
+  else if (listed !== clip.value || cameraOpen.value) showClip(listed);
+  compared.value = null;
+  watched.value = id;
+  playResult();
+}
+
+/** Replaces the options of the clip in view by those of one of its jobs. */
+export function adoptOptions({
   id,
-  source: { id: name, isImage },
+  source: { isImage },
   options: { format, painted, propagation, ...rest },
   keyframes,
-}: Job): Promise<void> {
-  const source = clips.value.find(one => one.source?.id === name)?.source ?? (await backend.find!(name));
+}: Job): void {
+  const source = clip.value!.source!;
   batch(() => {
-    addSource(source);
     const trip = { ...(clip.value!.trip ?? NEW_TRIP), open: false },
       trim = trimKey(rest);
     const partial = clip.value!.painted?.trim !== trim; // previews use the range that was propagated last
@@ -224,92 +213,6 @@ export async function openJob({
     });
     updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
   });
-  playResult();
-}
-
-/** After any other error, such as one in the server's configuration, the file is still there. */
-const hasExpired = (error: Failure) => error.status === 404;
-const isKept = (id: string) =>
-  backend.find!(id).then(
-    () => true,
-    error => !hasExpired(error),
-  );
-
-/** A stored clip's keyframes and sheets, without the images that have expired. */
-async function restoreKeyframes({ own, trip: stored }: StoredClip): Promise<Pick<Clip, "trip" | "painted">> {
-  const { painted: images = [], taken: active = false, ...rest } = own ?? {};
-  const trip = { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)), ...stored };
-  const ids = imagesOf(trip),
-    kept = await Promise.all(ids.map(isKept));
-  const exists = (id = "") => kept[ids.indexOf(id)] ?? false;
-  const keep = (list: Painting[]) =>
-    list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
-  const [past, future] = [trip.past, trip.future].map(edits =>
-    edits.map(edit => ({ ...edit, paintings: keep(edit.paintings) })),
-  );
-  return {
-    trip: {
-      ...trip,
-      paintings: keep(trip.paintings),
-      past,
-      future,
-      incoming: trip.incoming.filter(exists),
-      sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined,
-    },
-    painted: own && images.every(entry => exists(toPainting(entry).image)) ? { ...rest, images, active } : undefined,
-  };
-}
-
-const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] => ({
-  ...rest,
-  painted: images,
-  taken: active,
-});
-
-/** A clip whose source has expired is dropped. One that can't be opened now keeps its edits, and shows the error. */
-async function restoreClip(stored: StoredClip): Promise<Clip | undefined> {
-  const {
-    name,
-    title = name,
-    ticked = true,
-    mask = null,
-    keep_face = null,
-    character = null,
-    shots = null,
-    part,
-  } = stored;
-  const edits = { selected: ticked, mask, keep_face, character, shots, ...part, ...(await restoreKeyframes(stored)) };
-  return backend.find!(name).then(
-    source => newClip(source.title, { source, ...edits }),
-    error => (hasExpired(error) ? undefined : newClip(title, { error, unavailableId: name, ...edits })),
-  );
-}
-
-function storeClip(one: Clip): StoredClip {
-  const { key, title, selected, mask, keep_face, character, shots, start, duration, painted, trip } = one;
-  return {
-    name: sourceIdOf(one)!,
-    title,
-    ticked: selected,
-    seen: key === currentKey.value,
-    mask,
-    keep_face,
-    character,
-    shots,
-    part: { start, duration },
-    own: painted && toStored(painted),
-    trip,
-  };
-}
-
-/** Lists the clips of the last visit again, as far as the back end still has them, and keeps the list stored. */
-export async function restoreClips(): Promise<void> {
-  if (!backend.persistent) return;
-  const stored = load<StoredClip[]>("tray") ?? [];
-  const found = await Promise.all(stored.map(restoreClip));
-  clips.value = found.filter(one => one !== undefined);
-  showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => void store("tray", clips.value.filter(sourceIdOf).map(storeClip)));
 }
 
 export async function loadPresets(): Promise<void> {

@@ -151,6 +151,22 @@ export function CopyButton({ text, children = t("copy"), ...rest }: Omit<ButtonP
   );
 }
 
+/**
+ * The second click of a double click must not press the control that the first one has brought under the pointer,
+ * such as the next Delete or Cancel. Within `data-single-click`, it doesn't press the same control again either.
+ */
+export function ignoreSecondClicks(): void {
+  let first: Element | null = null;
+  function check(event: MouseEvent) {
+    const control = (event.target as Element).closest("button, a, label");
+    if (event.type === "mousedown" && event.detail === 1) first = control;
+    if (event.detail < 2 || (control === first && !control?.closest("[data-single-click]"))) return;
+    event.preventDefault();
+    event.stopPropagation();
+  }
+  for (const type of ["mousedown", "click"] as const) addEventListener(type, check, true);
+}
+
 const focus = (element: HTMLElement | null) => element?.focus();
 
 /** Says what was deleted. Its button takes the focus, which the deleted item had. */

@@ -1,6 +1,6 @@
 /** Errors in the user's language, with a button for each way to fix them. */
 import type { ComponentChildren } from "preact";
-import type { Failure, Note, Offer, Options } from "./backend.ts";
+import type { Failure, Job, Note, Offer, Options } from "./backend.ts";
 import { Button } from "./controls.tsx";
 import { type Key, language, t } from "./i18n.ts";
 import { setOptions } from "./state.ts";
@@ -79,6 +79,10 @@ type AlertProps = {
   children?: ComponentChildren;
 };
 
+/** A job's error comes from the command line, whose options the web UI doesn't have. */
+export const jobError = ({ error }: Job): Failure | undefined =>
+  error && { ...error, message: withoutFlags(error.message) };
+
 export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
   if (!error) return null;
   const offers = error.offers?.map(({ label, settings }) => {
@@ -98,11 +102,31 @@ export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
   );
 }
 
-/** Removes the clauses that give advice for the command line. */
-const withoutFlags = (text: string) =>
-  text
+/** An option of the command line, or a command. */
+const COMMAND_LINE = /(?<![\w.-])--[a-z]|[`(]scenivid [a-z]/;
+
+/** Of a message's first part, the statement before the advice remains. A later part with advice is dropped. */
+function withoutAdvice(part: string, index: number): string {
+  if (index) return COMMAND_LINE.test(part) ? "" : part;
+  let statement = "";
+  for (const clause of part.split(/(?=[:,] )/)) {
+    if (COMMAND_LINE.test(clause) && statement.includes(" ")) break; // a file's name alone would say nothing
+    statement += clause;
+  }
+  return statement;
+}
+
+/** Removes the advice for the command line. An option that the statement itself needs is spelled as words. */
+function withoutFlags(text: string): string {
+  const plain = text
     .replace(/^--[\w-]+( \w+)?: /, "")
-    .replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
+    .replace(/ \([^()]*\)/g, aside => (COMMAND_LINE.test(aside) ? "" : aside))
+    .split(/(?=[;.] )/)
+    .map(withoutAdvice)
+    .join("")
+    .replace(/(?<![\w.-])--([a-z][a-z-]*)/g, (_, name) => name.replaceAll("-", " "));
+  return text.endsWith(".") && !plain.endsWith(".") ? `${plain}.` : plain;
+}
 
 /** A note of the engine about a result with these options; empty if it doesn't concern the user. */
 export function noteText({ text: note, code }: Note, { faces, face_strength, glow }: Options): string {

@@ -6,7 +6,7 @@ import type { Face, Source } from "./backend.ts";
 import { formatCharacters, parseCharacters, type Traits, withoutPaints } from "./characters.ts";
 import { Button, Choice, Group, Icon } from "./controls.tsx";
 import { type Key, t } from "./i18n.ts";
-import { choosingFaces, seek, stop, zoomed } from "./playback.ts";
+import { choosingFaces, movePlayhead, stop, zoomed } from "./playback.ts";
 import {
   backend,
   clip,
@@ -107,7 +107,7 @@ export function chooseFaces(): void {
 
 /** The stage shows the person's best view, so that the edits can be seen. */
 function selectPerson(person: Face): void {
-  batch(() => ((selected.value = person), seek(frameOf(person))));
+  batch(() => ((selected.value = person), movePlayhead(frameOf(person))));
 }
 
 function selectFace(face: Face): void {

@@ -11,11 +11,13 @@ import { chooseFaces, editedPoints, FacePanel } from "./faces.tsx";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
-import { presetOptions, PresetPanel } from "./presets.tsx";
+import { choosePreset, lastTile, presetOptions, PresetPanel } from "./presets.tsx";
 import {
   backend,
   cameraOpen,
   capabilities,
+  chooseShot,
+  chosenFrame,
   currentKey,
   inertOptions,
   inheritedRecognition,
@@ -160,9 +162,13 @@ function TileProgress() {
 function Styles() {
   const now = previewOptions.value,
     { sky, glow, faces, face_strength, only, mask, like } = now;
-  const preset = presets.value
+  const matching = presets.value
     .slice(0, PRESET_TILES)
-    .find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
+    .filter(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
+  const isBuiltIn = lastTile.value === now.style && sameOptions(styleOptions(now.style), now, STYLE_OPTIONS),
+    preset = isBuiltIn ? undefined : (matching.find(({ id }) => id === lastTile.value) ?? matching[0]);
+  // The options of a saved style go with it.
+  const builtInChanges = (style: string) => (preset ? { ...styleOptions(style), style } : styleChanges(style));
   // A tile shows its style with the effects that it would have. The sliders don't affect it, so moving them renders no tiles.
   const base = {
     ...now,
@@ -190,9 +196,9 @@ function Styles() {
         tile.offsetLeft - pinned - tile.offsetWidth / 2,
       );
   }, [now.style, preset?.id, source.value?.isImage]);
-  const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
-    <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setLook(changes)}>
-      <Thumbnail options={{ ...base, ...changes, ...more }} counter={blankTiles} />
+  const tile = (name: string, shown: Partial<Options>, checked: boolean, choose: () => void, title = name) => (
+    <Choice class="tile" name="style" title={title} checked={checked} onChange={choose}>
+      <Thumbnail options={{ ...base, ...shown }} counter={blankTiles} />
       <span>{name}</span>
     </Choice>
   );
@@ -201,17 +207,21 @@ function Styles() {
       {capabilities.value.styles.map(({ name, nonCommercial }, index, all) =>
         tile(
           styleName(name),
-          styleChanges(name),
-          !preset && name === now.style,
-          styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
           {
+            ...builtInChanges(name),
+            face_recognition: base.face_recognition,
             strength: styleDefaults(name).strength,
             consistency: 0,
             inference_size: styleDefaults(name).inference_size,
           },
+          !preset && name === now.style,
+          () => ((lastTile.value = name), setLook(builtInChanges(name))),
+          styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
         ),
       )}
-      {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
+      {presets.value
+        .slice(0, PRESET_TILES)
+        .map(one => tile(one.name, presetOptions(one), one === preset, () => choosePreset(one)))}
       {backend.keyframes && source.value?.isImage === false && !editsShot.value && <KeyframeTile />}
       {backend.styleFiles && (
         <FileButton
@@ -264,7 +274,9 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
   );
   async function choose([file]: File[]) {
     const key = currentKey.value,
+      chosen = chosenFrame.value,
       opened = await openFile(file);
+    if (key === currentKey.value && chosen !== chosenFrame.value) chooseShot(chosen); // the file is for that shot
     if (name !== "mask" && !opened.isImage) throw localError(t("error_not_image", { title: file.name }));
     if (name !== "mask") return setLook({ [name]: opened.id });
     if (key !== currentKey.value) return updateClip(key, { mask: opened.id });

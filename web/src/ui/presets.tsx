@@ -1,17 +1,17 @@
 /** Styles that the user has saved: compared with the current one, downloaded as a style file, or deleted. */
-import { useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import type { Options, Preset } from "./backend.ts";
 import { loadPresets } from "./clips.ts";
 import { Button, CopyButton, Deleted } from "./controls.tsx";
 import { t } from "./i18n.ts";
+import { editedFrame } from "./playback.ts";
 import { setLook } from "./shots.tsx";
 import { styleLabel } from "./stage.tsx";
 import {
   backend,
   compared,
   DEFAULTS,
-  frame,
   presets,
   previewOptions,
   recognition,
@@ -31,11 +31,12 @@ export function presetOptions(preset: Preset): Partial<Options> {
   return turnsOn || settings.value.face_recognition === "off" ? { ...own, face_recognition: "off" } : own;
 }
 
-/** The second click of a double click would save a style again, or delete the one that has moved up. */
-function ignoreSecondClick(event: MouseEvent): void {
-  if (event.detail < 2 || event.target instanceof HTMLInputElement) return;
-  event.preventDefault();
-  event.stopPropagation();
+/** The name of the style, or the id of the preset, that was chosen last. It decides between tiles with equal options. */
+export const lastTile = signal<string | null>(null);
+
+export function choosePreset(preset: Preset): void {
+  lastTile.value = preset.id;
+  setLook(presetOptions(preset));
 }
 
 export function PresetPanel() {
@@ -49,8 +50,9 @@ export function PresetPanel() {
     if (saving.value) return;
     const name = field.current!.value.trim() || styleLabel(options);
     saving.value = true;
+    lastTile.value = null;
     backend
-      .presets!.save(name, of!, timeOf(frame.value, of!), options)
+      .presets!.save(name, of!, timeOf(editedFrame.value, of!), options)
       .then(loadPresets)
       .then(() => (field.current!.value = ""), report)
       .finally(() => (saving.value = false));
@@ -72,7 +74,7 @@ export function PresetPanel() {
       isCompared = compared.value?.id === preset.id;
     return (
       <li key={preset.id} class="preset row">
-        <Button class="" onClick={() => setLook(presetOptions(preset))}>
+        <Button class="" onClick={() => choosePreset(preset)}>
           <img class="thumbnail" src={preset.imageUrl} alt="" />
           {preset.name}
         </Button>
@@ -102,7 +104,7 @@ export function PresetPanel() {
   return (
     <details>
       <summary>{t("your_styles")}</summary>
-      <div class="panel" onMouseDownCapture={ignoreSecondClick} onClickCapture={ignoreSecondClick}>
+      <div class="panel" data-single-click>
         <form class="row" onSubmit={save}>
           <input
             type="text"

@@ -1,27 +1,82 @@
-/** All jobs, below the editor. */
-import { signal, useSignal } from "@preact/signals";
+/** All jobs, below the editor, and the notice about a result that plays with other options than the chosen ones. */
+import { batch, signal, useSignal } from "@preact/signals";
 import { progressOf, retryWith, SaveAll } from "./actions.tsx";
 import type { Failure, Job } from "./backend.ts";
-import { openJob } from "./clips.ts";
+import { adoptOptions, watchJob } from "./clips.ts";
 import { Button, CopyButton, Deleted, ProgressLine } from "./controls.tsx";
-import { Alert, noteText } from "./errors.tsx";
+import { Alert, jobError, noteText } from "./errors.tsx";
 import { canExport, exporting } from "./exports.tsx";
 import { canMeasure, showFlicker } from "./flicker.tsx";
 import { clock, fileSize, styleName, t } from "./i18n.ts";
 import { markSaved } from "./notify.tsx";
-import { backend, isBusy, jobs } from "./state.ts";
+import { playedJob, playResult, stop, view, watched } from "./playback.ts";
+import {
+  backend,
+  clip,
+  type Clip,
+  isBusy,
+  job,
+  jobs,
+  options,
+  sameOptions,
+  setOptions,
+  type Settings,
+  settings,
+  updateClip,
+} from "./state.ts";
 
-/** The job that was deleted last, which can be restored. */
-export const removed = signal<Job | null>(null);
+/** The deleted jobs that can be restored, the latest last. */
+export const removed = signal<Job[]>([]);
 const titleOf = ({ result, source }: Job) => result?.name ?? source.title;
+
+async function remove(one: Job): Promise<void> {
+  await backend.control(one, "remove");
+  removed.value = backend.persistent ? [...removed.value, one] : [one]; // the browser app keeps only one
+}
+
+export function WatchedResult() {
+  const replaced = useSignal<{ by: Job; clip: Clip; settings: Settings } | null>(null),
+    played = playedJob.value,
+    before = replaced.value;
+  function adopt() {
+    replaced.value = { by: played!, clip: clip.value!, settings: settings.value };
+    adoptOptions(played!);
+    playResult();
+  }
+  function undo() {
+    const { key, start, duration, mask, keep_face, character, shots, trip, painted, opened } = before!.clip;
+    batch(() => {
+      setOptions(before!.settings);
+      updateClip(key, { start, duration, mask, keep_face, character, shots, trip, painted, opened });
+      replaced.value = null;
+    });
+  }
+  if (view.value === "result" && played !== job.value && !sameOptions(played!.options, options.value))
+    return (
+      <p class="notice watched" role="status" data-single-click>
+        <span>{t("watching", { title: titleOf(played!) })}</span>
+        <Button onClick={adopt}>{t("adopt_options")}</Button>
+        <Button icon="close" label={t("back_to_preview")} onClick={() => (stop(), (watched.value = null))} />
+      </p>
+    );
+  if (!before || before.by.id !== job.value?.id) return null;
+  return (
+    <p class="notice watched" role="status" data-single-click>
+      <span>{t("adopted_options", { title: titleOf(before.by) })}</span>
+      <Button onClick={undo}>{t("undo")}</Button>
+      <Button icon="close" label={t("dismiss")} onClick={() => (replaced.value = null)} />
+    </p>
+  );
+}
 
 export function Results() {
   const done = jobs.value.filter(({ state }) => state === "done"),
     Footer = backend.slots?.footer,
-    last = removed.value;
-  const undo = () => backend.control(last!, "restore").finally(() => (removed.value = null));
+    last = removed.value.at(-1);
+  const undo = () =>
+    backend.control(last!, "restore").finally(() => (removed.value = removed.value.filter(one => one !== last)));
   return (
-    <section class="results" id="results" aria-labelledby="results-title">
+    <section class="results" id="results" aria-labelledby="results-title" data-single-click>
       <div class="row">
         <h2 id="results-title">{t("results")}</h2>
         {done.length > 1 && <SaveAll class="chip" of={done} />}
@@ -61,14 +116,14 @@ function Card({ job }: { job: Job }) {
     <Button onClick={() => attempt(action)}>{text}</Button>
   );
   async function open() {
-    await openJob(job);
+    await watchJob(job);
     scrollTo(0, 0);
     document.querySelector<HTMLElement>(".transport button")?.focus();
   }
   const took =
     result?.seconds &&
     t(result.keyframeSeconds ? "took_keyframes" : "took", {
-      time: clock(result.seconds),
+      time: clock(Math.ceil(result.seconds)),
       part: clock(result.keyframeSeconds ?? 0),
     });
   const facts = result
@@ -98,7 +153,7 @@ function Card({ job }: { job: Job }) {
           </span>
         </p>
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
-        <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />
+        <Alert error={error.value ?? jobError(job)} onOffer={changes => attempt(() => retryWith(job, changes))} />
         <div class="row">
           {result && (
             <a
@@ -122,8 +177,7 @@ function Card({ job }: { job: Job }) {
               {t("copy_command")}
             </CopyButton>
           )}
-          {state !== "running" &&
-            button(t("delete"), () => backend.control(job, "remove").then(() => (removed.value = job)))}
+          {state !== "running" && button(t("delete"), () => remove(job))}
         </div>
         {job.flicker && <p lang="en">{job.flicker.verdict}</p>}
       </div>

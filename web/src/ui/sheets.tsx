@@ -15,9 +15,12 @@ const LISTED_SHOTS = 6;
 
 const builtIn = signal<Record<"sheets" | "frames", Record<string, string>>>({ sheets: {}, frames: {} });
 /** The chosen prompt, and the user's versions by name. All clips share them. */
-const choice = signal(
-  load<{ name: string; edits: Record<string, string | undefined> }>("prompts") ?? { name: "anime", edits: {} },
-);
+const choice = signal(loadChoice());
+addEventListener("storage", () => (choice.value = loadChoice())); // or the next change would overwrite another tab's
+
+function loadChoice() {
+  return load<{ name: string; edits: Record<string, string | undefined> }>("prompts") ?? { name: "anime", edits: {} };
+}
 
 export function SheetStep({ of }: { of: Source }) {
   const list = sheets.value;

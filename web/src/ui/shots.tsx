@@ -5,9 +5,11 @@ import type { Options, ShotOptions, Source } from "./backend.ts";
 import { Button, Choice } from "./controls.tsx";
 import { addCuts, CHUNK_S, chunkOf, entryOf, frameAt, type Shot, shotAt } from "./cuts.ts";
 import { t, timecode } from "./i18n.ts";
-import { motion, restingFrame, seek } from "./playback.ts";
+import { editedFrame, motion, movePlayhead, restingFrame, seek } from "./playback.ts";
 import {
   backend,
+  chooseShot,
+  chosenFrame,
   editsShot,
   frame,
   isBusy,
@@ -15,13 +17,13 @@ import {
   jobs,
   lastChanged,
   options,
+  playheadEntry,
   rangeOf,
   resolved,
   revision,
   setOptions,
   type Settings,
   shot,
-  shotChosen,
   shotEntries,
   shotEntry,
   shots,
@@ -45,11 +47,14 @@ function nextChunk(among: Shot[], index: number, of: Source): number | undefined
   return chunks.sort((one, other) => distanceS(one, index, of) - distanceS(other, index, of))[0];
 }
 
-/** Finds the shot at the playhead if it may have options, then the others that have some, and then all, while the stage is idle. */
+/** Finds the chosen shot and that at the playhead, then the others that have options, and then all, while the stage is idle. */
 export function CutSearch({ of }: { of: Source }) {
   const neededBy = (index: number) => nextChunk([shotAt(shots.value, index) ?? shot.value!], index, of);
   const edited = shotEntries.value.map(entry => frameAt(entry, of));
-  const urgent = editsShot.value || edited.length ? neededBy(frame.value) : undefined;
+  const urgent =
+    editsShot.value || edited.length
+      ? (neededBy(chosenFrame.value ?? frame.value) ?? neededBy(frame.value))
+      : undefined;
   const isIdle = !jobs.value.some(isBusy) && !motion.value;
   // The first cuts don't wait for the first picture, so that the switch moves no control once the user has begun.
   const isShown = shown.value?.of === of.id,
@@ -71,13 +76,15 @@ export function CutSearch({ of }: { of: Source }) {
   return null;
 }
 
+/** The stage returns to the chosen shot, so that the change can be seen. */
 function setEntries(entries: ShotOptions[]): void {
+  movePlayhead(editedFrame.value);
   setOptions({ shots: entries.length ? entries.toSorted((one, other) => one.at - other.at) : null });
 }
 
 const otherEntries = () => shotEntries.value.filter(entry => entry !== shotEntry.value);
 
-/** Changes the options of the shot at the playhead if the user has chosen it, and else those of all shots. */
+/** Changes the options of the chosen shot, or else those of all shots. */
 export function setLook(changes: Partial<Settings>): void {
   if (!editsShot.value) return setOptions(changes);
   const { first, end } = shot.value!,
@@ -101,7 +108,9 @@ export function setLook(changes: Partial<Settings>): void {
 /** A motion preview has one set of options, so its range ends where the options of the playhead do. */
 export function untilOptionsChange(values: Options, of: Source): Options {
   const [first, end] = rangeOf(values, of),
-    next = shots.value.find(one => one.first > frame.value && entryOf(one, shotEntries.value, of) !== shotEntry.value);
+    next = shots.value.find(
+      one => one.first > frame.value && entryOf(one, shotEntries.value, of) !== playheadEntry.value,
+    );
   return next && next.first < end ? { ...values, ...trimTo(first, next.first, of) } : values;
 }
 
@@ -130,10 +139,10 @@ export function ShotSwitch() {
   }
   return (
     <div class="shot-switch row" role="group" aria-label={t("shots")}>
-      <Choice name="scope" checked={!editsShot.value} onChange={() => (shotChosen.value = false)}>
+      <Choice name="scope" checked={!editsShot.value} onChange={() => chooseShot()}>
         {t("shot_all")}
       </Choice>
-      <Choice name="scope" checked={editsShot.value} onChange={() => (shotChosen.value = true)}>
+      <Choice name="scope" checked={editsShot.value} onChange={() => chooseShot(frame.value)}>
         {t("shot_this")}
       </Choice>
       {editsShot.value ? (

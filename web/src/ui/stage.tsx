@@ -7,7 +7,7 @@ import { Viewfinder } from "./camera.tsx";
 import { Button, draw, progressText } from "./controls.tsx";
 import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
-import { choosingFaces, inspected, motion, stop, view, within, zoomed } from "./playback.ts";
+import { choosingFaces, inspected, motion, playedJob, stop, view, within, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
 import { untilOptionsChange } from "./shots.tsx";
 import {
@@ -61,7 +61,7 @@ export function Stage() {
         : [t("before"), t(now === "keyframe" ? "keyframe" : "after")];
   return (
     <div class="stage">
-      {now === "result" && <Player key={job.value!.id} job={job.value!} source={current!} />}
+      {now === "result" && <Player key={playedJob.value!.id} job={playedJob.value!} source={current!} />}
       <Wipe labels={labels} />
       {(now === "opening" || (now === "still" && shown.value?.of !== current!.id)) && (
         <LocalCopy key={clip.value!.key} clip={clip.value!} />

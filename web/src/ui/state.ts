@@ -16,9 +16,9 @@ import type {
   Trim,
 } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
-import { entryOf, listShots, shotAt } from "./cuts.ts";
+import { entryOf, listShots, type Shot, shotAt } from "./cuts.ts";
 import { frameFrom } from "./i18n.ts";
-import { load, renameKeys, store } from "./storage.ts";
+import { loadForTab, renameKeys, storeForTab } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
@@ -127,7 +127,7 @@ export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   frame?: number;
   trip?: RoundTrip;
   painted?: Propagated;
-  /** A job that was opened from the results counts as the clip's job until its options change. */
+  /** A job whose options were taken over counts as the clip's job until they change. */
   opened?: { job: string; options: Options };
 }
 
@@ -139,8 +139,8 @@ export const clips = signal<Clip[]>([]);
 export const currentKey = signal<number | null>(null);
 export const cameraOpen = signal(false);
 export const frame = signal(0);
-/** The user has chosen to change the shot at the playhead alone. */
-export const shotChosen = signal(false);
+/** By source: a frame of the shot that the user has chosen to change alone. Playback doesn't move it. */
+export const chosenFrames = signal<Record<string, number | undefined>>({});
 export const playing = signal(false);
 /** The preset that is shown on the left side in place of the source. */
 export const compared = signal<Preset | null>(null);
@@ -150,7 +150,7 @@ export const failure = signal<Failure | null>(null);
 /** The option that the user changed last, if it was a single one. */
 export const lastChanged = signal<string | null>(null);
 
-const stored = load<{ style: string; dials: Partial<Settings> & { own_ink?: boolean } }>("dials");
+const stored = loadForTab<{ style: string; dials: Partial<Settings> & { own_ink?: boolean } }>("dials");
 export const settings = signal<Settings>({
   ...DEFAULTS,
   picture: null,
@@ -168,24 +168,28 @@ export const options = computed(() => optionsOf(cameraOpen.value ? undefined : c
 export const takesShots = computed(
   () => supports("shots") && source.value?.isImage === false && !options.value.painted,
 );
-export const editsShot = computed(() => takesShots.value && shotChosen.value);
+export const chosenFrame = computed(() => (takesShots.value ? chosenFrames.value[source.value!.id] : undefined));
+export const editsShot = computed(() => chosenFrame.value !== undefined);
 export const shotEntries = computed(() => (takesShots.value && clip.value!.shots) || []);
 export const shots = computed(() => (source.value ? listShots(source.value, shotEntries.value) : []));
-/** The shot at the playhead, and its own options. */
-export const shot = computed(() => shotAt(shots.value, frame.value) ?? shots.value.at(-1));
+const shotOf = (index: number) => shotAt(shots.value, index) ?? shots.value.at(-1);
+const ownOptions = (of?: Shot) => source.value && entryOf(of, shotEntries.value, source.value);
+/** The chosen shot, or else the one at the playhead. */
+export const shot = computed(() => shotOf(chosenFrame.value ?? frame.value));
 export const isFindingShot = computed(() => editsShot.value && shot.value!.unsearched.length > 0);
-export const shotEntry = computed(() => source.value && entryOf(shot.value, shotEntries.value, source.value));
-const shotOptions = computed<Options>(() => {
+export const shotEntry = computed(() => ownOptions(shot.value));
+export const playheadEntry = computed(() => ownOptions(shotOf(frame.value)));
+function shotOptions(entry?: ShotOptions): Options {
   const video = { ...options.value, shots: null };
-  if (!shotEntry.value) return video;
-  const { at, cut, ...own } = withShotFaces(shotEntry.value, clip.value!, video);
+  if (!entry) return video;
+  const { at, cut, ...own } = withShotFaces(entry, clip.value!, video);
   const drawsFaces = resolved({ ...video, ...own }).faces === "anime";
   return { ...video, ...own, ...(!drawsFaces && { character: null, keep_face: null }) };
-});
+}
 /** The options that the controls show and change. */
-export const editedOptions = computed(() => (editsShot.value ? shotOptions.value : options.value));
+export const editedOptions = computed(() => (editsShot.value ? shotOptions(shotEntry.value) : options.value));
 /** The options of the stage. The range and the size count, because they affect the sky and the light. */
-export const stageOptions = computed<Options>(() => ({ ...shotOptions.value, format: null, hdr: null }));
+export const stageOptions = computed<Options>(() => ({ ...shotOptions(playheadEntry.value), format: null, hdr: null }));
 /** The options of thumbnails and presets. */
 export const previewOptions = computed<Options>(() => ({
   ...editedOptions.value,
@@ -318,6 +322,11 @@ export function jobOf(one: Clip): Job | undefined {
   );
 }
 
+/** Chooses the shot that contains a frame, or without one, all shots. */
+export function chooseShot(index?: number): void {
+  chosenFrames.value = { ...chosenFrames.value, [source.value!.id]: index };
+}
+
 export function updateClip(key: number | null, changes: Partial<Clip>): void {
   clips.value = clips.value.map(one => (one.key === key ? { ...one, ...changes } : one));
 }
@@ -351,7 +360,7 @@ export function setOptions(changes: Partial<Settings>): void {
   const own = styleDefaults(options.value.style),
     unchanged = AMOUNTS.filter(name => settings.value[name] === own[name]); // the next visit may have other defaults
   const dials = { ...settings.value, ...Object.fromEntries(unchanged.map(name => [name, undefined])) };
-  store("dials", { style: settings.value.style, dials });
+  storeForTab("dials", { style: settings.value.style, dials });
 }
 
 /** What choosing a style changes. Its own values replace the user's, and those of the previous style go with that style. */

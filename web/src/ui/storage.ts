@@ -1,9 +1,11 @@
 /** What this browser remembers. Private windows and full disks may refuse, which only costs the convenience. */
 import { RENAMED_KEYS } from "./style-options.ts";
 
-export function load<Value>(name: string): Value | null {
+type Area = "localStorage" | "sessionStorage";
+
+export function load<Value>(name: string, area: Area = "localStorage"): Value | null {
   try {
-    const text = localStorage.getItem(`scenivid-${name}`);
+    const text = window[area].getItem(`scenivid-${name}`);
     return text === "dark" || text === "light" ? (text as Value) : JSON.parse(text!); // earlier versions stored the theme unquoted
   } catch {
     return null;
@@ -15,11 +17,19 @@ export const renameKeys = <Values extends object>(values: Values) =>
   Object.fromEntries(Object.entries(values).map(([key, value]) => [RENAMED_KEYS[key] ?? key, value])) as Values;
 
 /** Returns whether it was stored. */
-export function store(name: string, value: unknown): boolean {
+export function store(name: string, value: unknown, area: Area = "localStorage"): boolean {
   try {
-    localStorage.setItem(`scenivid-${name}`, JSON.stringify(value));
+    window[area].setItem(`scenivid-${name}`, JSON.stringify(value));
     return true;
   } catch {
     return false;
   }
+}
+
+/** What each tab has for itself. A new tab begins with the value that any tab stored last. */
+export const loadForTab = <Value>(name: string) => load<Value>(name, "sessionStorage") ?? load<Value>(name);
+
+export function storeForTab(name: string, value: unknown): void {
+  store(name, value, "sessionStorage");
+  store(name, value);
 }

@@ -7,9 +7,10 @@ import { entryOf, type Shot } from "./cuts.ts";
 import { frameFrom, type Key, parseTime, t, timecode } from "./i18n.ts";
 import { frameOf } from "./keyframe-edits.ts";
 import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
-import { canPlay, motion, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
+import { canPlay, motion, movePlayhead, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
 import { repairAt } from "./single-frame.tsx";
 import {
+  chooseShot,
   clip,
   editsShot,
   frame,
@@ -19,7 +20,6 @@ import {
   rangeOf,
   setOptions,
   shot,
-  shotChosen,
   shotEntries,
   shots,
   source,
@@ -63,7 +63,7 @@ function ShotMarks({ of }: { of: Source }) {
       label={t(kind, { time: timecode(index, of.rate) })}
       onClick={() => {
         seek(index);
-        if (kind === "mark_shot") shotChosen.value = true;
+        if (kind === "mark_shot") chooseShot(index);
       }}
     />
   );
@@ -154,7 +154,7 @@ export function Timeline({ of }: { of: Source }) {
           to = isStart ? Math.min(input.valueAsNumber, end - 1) : Math.max(input.valueAsNumber, first + 1);
         input.valueAsNumber = to;
         setOptions(isStart ? trimTo(to, end, of) : trimTo(first, to, of));
-        seek(isStart ? to : to - 1);
+        movePlayhead(isStart ? to : to - 1);
       }}
     />
   );
