@@ -9,6 +9,8 @@ from test_editing import jobs
 from test_editing import page as page
 from test_front_end import LOCALES
 
+from scenivid.engine.shots.cuts import SourceCuts
+
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
 
@@ -21,7 +23,7 @@ PAUSE_OUTSIDE_SHOT_2 = """() => {
 @pytest.fixture
 def clip(tmp_path, monkeypatch):
     """Three shots of half a second."""
-    monkeypatch.setattr("scenivid.engine.preview.cuts._search_cuts", lambda *_: [0.5, 1.0])
+    monkeypatch.setattr(SourceCuts, "detects", lambda _, frame: frame in (12, 24))
     return h264_clip(tmp_path / "a.mp4", frames=36)
 
 
@@ -193,6 +195,24 @@ def test_two_tabs_share_the_edits_of_a_clip_and_each_keeps_its_shot_and_its_styl
     ]
 
 
+def test_a_cut_that_a_script_has_removed_stays_removed_when_its_shot_is_changed(visit, clip):
+    page = visit()
+    bring(page, clip)
+    expect(page.locator(".mark_cut")).to_have_count(2)
+    name = json.loads(page.evaluate("localStorage['scenivid-tray']"))[0]["name"]
+    removal = {"at": 0.5, "cut": False}
+    assert page.request.post(f"{page.url}api/jobs", data={"source": name, "shots": [removal]}).ok
+    page.reload()
+    page.locator(".results .poster").click()
+    page.get_by_role("button", name="Use its options").click()
+    expect(page.locator(".mark_cut")).to_have_count(1)
+    click_timeline(page, 0.5)
+    page.get_by_role("radio", name="This shot").check()
+    page.get_by_role("radio", name="scene", exact=True).check()
+    paint(page)
+    assert jobs(page)[1]["settings"]["shots"] == [{"at": 0.0208, "style": "scene"}, removal]
+
+
 def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_cut(
     page, tmp_path, monkeypatch
 ):
@@ -201,7 +221,7 @@ def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_
         if body.get("before") or not body.get("thumbnail"):
             route.continue_()
 
-    monkeypatch.setattr("scenivid.engine.preview.cuts._search_cuts", lambda _, start, end: [start + 1.25])
+    monkeypatch.setattr(SourceCuts, "detects", lambda _, frame: frame % 120 == 30)
     page.route("**/api/stills", hold_tiles)
     bring(page, h264_clip(tmp_path / "a.mp4", frames=24 * 12))
     expect(page.locator(".mark_cut")).to_have_count(3)

@@ -32,7 +32,7 @@ export interface Options extends StyleOptions {
   shots: ShotOptions[] | null;
 }
 
-/** Options that override a job's in the shot that contains the time `at`. With `cut`, a shot begins at that time. */
+/** Options that override a job's in the shot that contains the time `at`. `cut` adds or removes a cut there. */
 export type ShotOptions = { at: number; cut?: boolean } & Partial<Omit<Options, "shots">>;
 
 export interface Style {

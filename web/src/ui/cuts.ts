@@ -26,8 +26,13 @@ export const frameAt = ({ at, cut }: ShotOptions, { rate }: Source) =>
 /** The shots that are known so far. They cover the whole source. */
 export function listShots(of: Source, entries: ShotOptions[]): Shot[] {
   const chunks = found.value[of.id] ?? {},
-    added = entries.filter(({ cut }) => cut).map(entry => frameAt(entry, of));
-  const firsts = [...new Set([0, ...Object.values(chunks).flat(), ...added])]
+    [added, removed] = [true, false].map(kind =>
+      entries.filter(({ cut }) => cut === kind).map(entry => frameAt(entry, of)),
+    );
+  const detected = Object.values(chunks)
+    .flat()
+    .filter(index => !removed.includes(index));
+  const firsts = [...new Set([0, ...detected, ...added])]
     .filter(index => index < of.frames)
     .sort((one, other) => one - other);
   return firsts.map((first, index) => {
@@ -41,8 +46,10 @@ export function listShots(of: Source, entries: ShotOptions[]): Shot[] {
 
 export const shotAt = (shots: Shot[], index: number) => shots.find(({ end }) => index < end);
 
+const onlyRemovesCut = ({ at, cut, ...options }: ShotOptions) => cut === false && !Object.keys(options).length;
+
 /** The entry of a shot, as soon as it is certain to be a single one. */
 export const entryOf = (shot: Shot | undefined, entries: ShotOptions[], of: Source) =>
   shot?.unsearched.length === 0
-    ? entries.find(entry => shot.first <= frameAt(entry, of) && frameAt(entry, of) < shot.end)
+    ? entries.find(entry => !onlyRemovesCut(entry) && shot.first <= frameAt(entry, of) && frameAt(entry, of) < shot.end)
     : undefined;

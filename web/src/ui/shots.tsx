@@ -84,12 +84,16 @@ function setEntries(entries: ShotOptions[]): void {
 
 const otherEntries = () => shotEntries.value.filter(entry => entry !== shotEntry.value);
 
+/** The middle of a shot, unless an entry removes a cut there: a frame can have only one entry. */
+function timeForEntry({ first, end }: Shot, of: Source): number {
+  const [middle, start] = [(first + end) / 2, first + 0.5].map(position => Number((position / of.rate).toFixed(4)));
+  return shotEntries.value.some(entry => frameAt(entry, of) === frameAt({ at: middle }, of)) ? start : middle;
+}
+
 /** Changes the options of the chosen shot, or else those of all shots. */
 export function setLook(changes: Partial<Settings>): void {
   if (!editsShot.value) return setOptions(changes);
-  const { first, end } = shot.value!,
-    middle = Number(((first + end) / 2 / source.value!.rate).toFixed(4));
-  const { at = middle, cut, ...before } = shotEntry.value ?? {};
+  const { at = timeForEntry(shot.value!, source.value!), cut, ...before } = shotEntry.value ?? {};
   const wanted: Partial<Options> = { ...before, ...changes };
   const style = wanted.style ?? options.value.style;
   // An entry can't leave an option to the style if the video sets it, so it names the style's value.
@@ -98,9 +102,9 @@ export function setLook(changes: Partial<Settings>): void {
   const differences = SHOT_OPTIONS.filter(name => name in wanted)
     .map(name => [name, wanted[name] ?? own[name] ?? null] as const)
     .filter(([name, value]) => value !== (inherited[name] ?? null));
-  const entry = { at, ...(cut && { cut }), ...Object.fromEntries(differences) };
+  const entry = { at, ...(cut !== undefined && { cut }), ...Object.fromEntries(differences) };
   batch(() => {
-    setEntries(differences.length || cut ? [...otherEntries(), entry] : otherEntries());
+    setEntries(differences.length || cut !== undefined ? [...otherEntries(), entry] : otherEntries());
     lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
   });
 }
