@@ -19,7 +19,7 @@ from PIL import Image
 import scenivid
 from scenivid.cli import main
 from scenivid.engine.settings import resolve_times
-from scenivid.engine.shots.entries import read_entries
+from scenivid.engine.shots.entries import locate_entries, read_entries
 from scenivid.keyframes.files import list_painted
 from scenivid.machine.paths import config_file
 from scenivid.machine.times import FrameCount, FrameStarts, parse_time
@@ -171,7 +171,7 @@ def test_all_readers_and_commands_find_the_same_frame(clip, tmp_path, time):
     assert numbers(tmp_path / "both.mkv") == [7, 8, 9]
     assert round(seek_frame(scenivid.probe(clip), Fraction(time)).array.mean() / _STEP) == 7
     (entry,) = read_entries([{"at": time, "cut": True}])
-    assert entry.find_frame(FrameClock(clip)) == 7
+    assert locate_entries([entry], FrameClock(clip)) == [(7, entry)]
 
 
 @pytest.mark.parametrize(
@@ -207,7 +207,7 @@ def test_a_pipe_takes_rounded_times(tmp_path):
 
 def test_an_entry_within_a_held_frame_belongs_to_the_shot_of_that_frame(tmp_path):
     (entry,) = read_entries([{"at": 0.6}])
-    assert entry.find_frame(FrameClock(write_numbered(tmp_path / "variable.mkv"))) == 9
+    assert locate_entries([entry], FrameClock(write_numbered(tmp_path / "variable.mkv"))) == [(9, entry)]
 
 
 @pytest.mark.parametrize(
