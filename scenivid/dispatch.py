@@ -15,6 +15,7 @@ from scenivid.video.container import is_pipe
 
 if TYPE_CHECKING:
     from scenivid.cluster.pool import WorkerPool
+    from scenivid.engine.people.lineup import Lineup
 
 
 def stylize_video(
@@ -26,14 +27,15 @@ def stylize_video(
     pool: WorkerPool | None = None,
     cache: ModelCache | None = None,
     stylizer: Stylizer | None = None,
+    lineup: Lineup | None = None,
 ) -> Report:
     """Run `engine.stylize`, split into parts if a pool is given or has left unfinished parts to resume."""
     cache = cache or default_cache()
     has_pipe = any(map(is_pipe, filter(None, (source, settings.painted_film))))
     if pool is None and (stylizer is not None or has_pipe or not has_unfinished_parts(output)):
-        return stylize_cached(cache, source, output, settings, progress, stylizer)
+        return stylize_cached(cache, source, output, settings, progress, stylizer, lineup)
     from scenivid.cluster.pool import InlinePool
     from scenivid.cluster.split import stylize_in_parts
 
-    report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress)
+    report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress, lineup)
     return add_keyframe_time(report, settings)

@@ -274,7 +274,8 @@ def prepare_jobs(
 class JobRunner:
     """Runs one job at a time: locks it, skips it if it is done, stylizes it and updates its record."""
 
-    stylize: Callable[[Path, Path, StylizeSettings, Progress | None], Report]
+    stylize: Callable[..., Report]
+    """Called like `stylize_video`."""
     on_start: StartCallback | None = None
     lock: JobLock = local_lock
     resume: bool = False
@@ -336,7 +337,7 @@ class JobRunner:
                 if on_progress is not None:
                     on_progress(done, expected)
 
-            report = self.stylize(job.source, job.output, settings, progress)
+            report = self.stylize(job.source, job.output, settings, progress, lineup=job.lineup)
         except BaseException:
             write_record(record_file, record)
             if creates_folder and job.output.is_dir() and not any(job.output.iterdir()):
@@ -353,7 +354,7 @@ class JobRunner:
         style = job.settings.style
         if style not in self._digests:
             self._digests[style] = weights_digest(style)
-        current = Fingerprint.of(job.source, job.settings, self._digests[style])
+        current = Fingerprint.of(job.source, job.settings, self._digests[style], job.lineup)
         with suppress(OSError):  # running the job reports the error
             current = current.with_content(job.source)
         return current

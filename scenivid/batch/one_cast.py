@@ -189,11 +189,12 @@ class _Casting:
         if source.key not in self._record.cast.marks:
             return replace(job, error=self._errors[source.key])
         points = {point: self._record.points.get(self._key(point)) for point in _list_named_points(job)}
-        lineup = Lineup(source.name, self._record.cast.members(source.key), points, source.views_file)
+        members = self._record.cast.members(source.key)
+        digest = digest_names(members.characters) if members.characters else None
+        lineup = Lineup(source.name, members, points, source.views_file, digest)
         values = map(split_file, job.settings.character or ())
         character = [value if name in (None, source.name) else f"{name}:{value}" for name, value in values]
-        settings = replace(job.settings, look=replace(job.settings.look, lineup=lineup))
-        return _with_characters(replace(job, settings=settings), character)
+        return _with_characters(replace(job, lineup=lineup), character)
 
     def _read(self) -> _Record:
         return _Record() if self._begins_again else _Record.read(self._file)

@@ -22,6 +22,7 @@ from typing import Any
 from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerContext, WorkerPool
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.observer import setup_observer
+from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Boundary, Journal, read_journal
 from scenivid.engine.resume.work_folder import SCAN_FOLDER, render_in_work_folder, settings_for_resume
@@ -51,6 +52,7 @@ class SplitJob:
     work_folder: Path
     fingerprint: Fingerprint
     earlier: EarlierOutput | None = None
+    lineup: Lineup | None = None
 
     def read_part(self, first: int) -> Journal | None:
         """Read the saved progress of the part of the video that begins at frame `first`; None if none."""
@@ -60,7 +62,9 @@ class SplitJob:
         """Open a run that continues the progress in `journal`; with `finalize`, it completes the output."""
         journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
         journal.job_folder = self.work_folder
-        return Session(self.source, self.output, self.settings, journal, None, context.cache, self.earlier)
+        return Session(
+            self.source, self.output, self.settings, journal, None, context.cache, self.earlier, self.lineup
+        )
 
 
 @dataclass(frozen=True)
@@ -99,17 +103,18 @@ def stylize_in_parts(
     settings: StylizeSettings,
     pool: WorkerPool | InlinePool,
     progress: Progress | None = None,
+    lineup: Lineup | None = None,
 ) -> Report:
     """Stylize one video on a pool's workers, split at scene cuts. It raises the errors of `stylize`."""
     started = time.perf_counter()
     target = check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings))
-    fingerprint = fingerprint_of(source, settings)
+    fingerprint = fingerprint_of(source, settings, lineup=lineup)
 
     def render(journal: Journal) -> tuple[_Coordinator, SplitPlan | None]:
         earlier = find_earlier(source, output, target.absolute(), settings, fingerprint)
         folder = journal.folder.absolute()
-        job = SplitJob(source.absolute(), output.absolute(), settings, folder, fingerprint, earlier)
+        job = SplitJob(source.absolute(), output.absolute(), settings, folder, fingerprint, earlier, lineup)
         coordinator = _Coordinator(job, journal, pool, progress)
         try:
             plan = coordinator.run()

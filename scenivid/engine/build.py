@@ -202,7 +202,7 @@ def _check(request: Request) -> None:
     source, model = find_style_source(settings), find_model_source(settings)
     if isinstance(source, PrestylizedSource):  # the options of the style are ignored
         if request.prestylized is None and not request.own_flicker:
-            raise ConfigError("prestylized applies only to whole videos: use scenivid.deflicker_video")
+            raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
         return
     has_style = isinstance(source, ModelSource) or source.background is not None
     if has_style and model.name == "none" and (settings.style_image or settings.style_predictor):
@@ -276,5 +276,4 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
         )
     from scenivid.engine.people.chosen_faces import ChosenFaces
 
-    reader = request.origin or request.reader
-    return ChosenFaces.locate(settings, reader, request.model_cache, request.notes, request.cut_edits)
+    return ChosenFaces.locate(request)

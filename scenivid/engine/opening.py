@@ -45,16 +45,17 @@ class OpenFiles:
     ) -> None:
         self._source, self._settings, self._journal = source, settings, journal
         self._cache = cache or ModelCache()
-        self._reading = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._device = _choose_device(settings.device, settings.agreed)
         boundary, first = journal.boundary, journal.first_choices
+        reading = replace(settings.reading, known_orders=first.known_orders)
+        self._reading = replace(reading, keep_profiles=keeps_profiles(source, output))
         own_flicker = first.own_flicker and has_own_flicker(settings, source)
         seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
         self.reader = reader = stack.enter_context(self.open_reader(seek_to))
         stylizes = stylizer is not None or changes_any_shot(settings)
         self.colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
         layer_alone, notes = decide_keyframe_alpha(settings, output)
-        opening = open_prestylized(settings, reader, output, notes)
+        opening = open_prestylized(settings, reader, output, notes, reading)
         prestylized = None if own_flicker else stack.enter_context(opening)
         sized = prestylized.keep_size(settings) if prestylized and first.stylized_size else settings
         self.format = format = output_format(sized, self.colour.info, reader, output, layer_alone)
@@ -85,6 +86,7 @@ class OpenFiles:
             own_flicker=own_flicker,
             work_folder=work_folder,
             job_folder=job_folder,
+            known_orders=first.known_orders,
         )
 
     def open_reader(self, seek_to: Fraction | None) -> VideoReader:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,8 +17,10 @@ from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.shots import KnownCuts, SegmentLengths
 from scenivid.styles.interface import Stylizer
+from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
+    from scenivid.engine.people.lineup import Lineup
     from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.video.reading.reader import VideoReader
 
@@ -79,3 +81,12 @@ class Request:
     """Where frames may wait on the disk; None for the system's temporary folder."""
     job_folder: Path | None = None
     """What all workers and passes of a job share, and is deleted with it; None if it has no such folder."""
+    known_orders: tuple[str, ...] = ()
+    """For a resumed run, the `ReadSettings.known_orders` with which it began."""
+    lineup: Lineup | None = None
+    """For a job of a batch with one cast, its characters."""
+
+    @property
+    def reading(self) -> ReadSettings:
+        """How to open the source again, or a mask."""
+        return replace(self.settings.reading, known_orders=self.known_orders)

@@ -12,7 +12,6 @@ from scenivid.options import DEFAULT_STYLE, STYLE_FILES, options_used_in
 from scenivid.styles.style_file import OPTION_KEYS, StyleFile, check_keys
 
 if TYPE_CHECKING:
-    from scenivid.engine.people.lineup import Lineup
     from scenivid.styles.colour_grade import ColourGrade
 
 STYLE_OPTIONS = options_used_in(STYLE_FILES)
@@ -33,10 +32,6 @@ class ResolvedStyle:
     textures: Textures = Textures()
     inherited: Mapping[str, Any] = field(default_factory=dict, compare=False)
     """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
-    known_orders: tuple[str, ...] = field(default=(), compare=False)
-    """For a resumed run, the `ReadSettings.known_orders` with which it began. It isn't a setting either."""
-    lineup: Lineup | None = field(default=None, compare=False)
-    """For a job of a batch with one cast, its characters."""
     is_default: bool = field(default=False, compare=False)
     """Whether the caller named no style."""
     optional: frozenset[str] = field(default=frozenset(), compare=False)

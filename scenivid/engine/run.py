@@ -15,6 +15,7 @@ from typing import Any
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
+from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
@@ -125,6 +126,7 @@ def stylize_cached(
     settings: StylizeSettings,
     progress: Progress | None = None,
     stylizer: Stylizer | None = None,
+    lineup: Lineup | None = None,
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
     started, requested = time.perf_counter(), settings
@@ -134,14 +136,14 @@ def stylize_cached(
         raise ConfigError(f"{flag} needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
-    fingerprint = fingerprint_of(source, settings, stylizer)
+    fingerprint = fingerprint_of(source, settings, stylizer, lineup)
 
     def render(journal: Journal) -> tuple[Session, int]:
         earlier = find_earlier(source, output, target, settings, fingerprint)
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if restarts := journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary, journal.shots, journal.seconds = [], None, [], 0.0
-        with Session(source, output, settings, journal, stylizer, cache, earlier) as session:
+        with Session(source, output, settings, journal, stylizer, cache, earlier, lineup) as session:
             if restarts:
                 journal.write()
             setup_observer.get()(RunSetup.of(settings, session.resolved))
@@ -191,7 +193,9 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
     )
 
 
-def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:
+def fingerprint_of(
+    source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None, lineup: Lineup | None = None
+) -> Fingerprint:
     """Return the fingerprint of a run, which must match that of an interrupted run in order to resume it.
 
     Raises:
@@ -199,7 +203,9 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
     """
     try:
         weights = weights_digest(settings.style) if stylizer is None else identify_stylizer(stylizer)
-        return Fingerprint.of(source, settings, weights).with_content(source, quick=not settings.resume)
+        return Fingerprint.of(source, settings, weights, lineup).with_content(
+            source, quick=not settings.resume
+        )
     except OSError as exc:
         if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc

@@ -20,6 +20,7 @@ from scenivid.engine.clip_supply import ClipSupply, count_frames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.opening import OpenFiles
+from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.preview.video_still import prepare_still, select_still
 from scenivid.engine.resume.cursor import STATES_AT_KNOWN_CUT, Cursor
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment_lengths
@@ -60,16 +61,15 @@ class Session:
         stylizer: Stylizer | None = None,
         cache: ModelCache | None = None,
         earlier: EarlierOutput | None = None,
+        lineup: Lineup | None = None,
     ) -> None:
         """Open the source, the output and the model, ready to continue at the journal's boundary.
 
         `run.stylize` describes the arguments and the errors. `earlier` is for `--update`.
         """
-        requested = select_still(source, output, requested)
-        self.reported_settings = journal.pin(requested)
-        settings = journal.keep_order(self.reported_settings)
-        self._requested = journal.keep_order(requested)
+        self._requested = select_still(source, output, requested)
         """The basis of the entries' settings, for which 'auto' may mean something else."""
+        self.reported_settings = settings = journal.pin(self._requested)
         self._journal, self._earlier = journal, earlier
         self.frames_copied = 0
         replaces = earlier is not None and earlier.state is not None
@@ -78,7 +78,7 @@ class Session:
             reader, self.writer = files.reader, files.writer
             self._colour, self._format = files.colour, files.format
             self._lengths = segment_lengths(files.format.info.rate_hz)
-            self._request = self._adapt(replace(files.request, segment_lengths=self._lengths))
+            self._request = self._adapt(replace(files.request, segment_lengths=self._lengths, lineup=lineup))
             self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._request.own_flicker else STAGES)
             may_copy = earlier is not None and earlier.record is not None
             self._chain = build(replace(self._request, surveys=not may_copy))

@@ -88,13 +88,7 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        look = replace(
-            style,
-            inherited=inherited,
-            is_default=is_default,
-            known_orders=previous.known_orders,
-            lineup=previous.lineup,
-        )
+        look = replace(style, inherited=inherited, is_default=is_default)
         vars(self).update(inherited, look=look)
 
     @property
@@ -152,7 +146,6 @@ class StylizeSettings(SettingsFields):
             self.fps,
             tone_map=self.tone_map,
             order=self.order,
-            known_orders=self.look.known_orders,
         )
 
 

@@ -201,7 +201,7 @@ def composite_stage(
     mask = None
     if effects.mask is not None:
         source, preview = request.origin or request.reader, request.origin is not None
-        mask = UserMask(effects.mask, request.size, source, settings.reading)
+        mask = UserMask(effects.mask, request.size, source, request.reading)
         if not preview:
             mask.check(settings.start)
         request.notes.extend(mask.notes)

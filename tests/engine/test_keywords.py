@@ -9,6 +9,7 @@ from PIL import Image
 import scenivid
 from scenivid import ConfigError, StylizeSettings
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.engine.build import Request, build
 from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.settings import merge_settings
 from scenivid.keyframes.files import list_painted
@@ -69,3 +70,15 @@ def test_a_frame_rate_may_be_any_number(tmp_path, fps, rate):
         Image.new("RGB", (32, 32)).save(folder / f"{index}.png")
     scenivid.stylize(folder, tmp_path / "o.mkv", style="none", fps=fps)
     assert scenivid.probe(tmp_path / "o.mkv").rate_hz == rate
+
+
+def test_a_plain_run_builds_its_settings_once(clip, tmp_path, monkeypatch):
+    built, check = [], StylizeSettings.__post_init__
+    monkeypatch.setattr(StylizeSettings, "__post_init__", lambda *values: built.append(check(*values)))
+    scenivid.stylize(clip, tmp_path / "out.mkv", style="none", device="cpu")
+    assert len(built) == 1
+
+
+def test_an_error_calls_the_stylized_video_by_its_documented_name(clip):
+    with pytest.raises(ConfigError, match=r"^painted_film applies only to whole videos"):
+        build(Request(StylizeSettings("none", painted_film=clip), (16, 16)))

@@ -37,7 +37,7 @@ def cast_people(
     """The survey, the chosen faces with their roles in it, and `Report.characters`."""
     parser = host_parser(request, plan)
     survey = request.shot.survey or Survey()
-    lineup = request.settings.look.lineup
+    lineup = request.lineup
     if request.reader is not None and (lineup or can_survey(request.reader)):
         surveyor = open_surveyor(request.reader, request, plan, models)
         if lineup:

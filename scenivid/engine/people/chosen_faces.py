@@ -8,7 +8,7 @@ never leaves its shot, because a wrong match would show a real face.
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import reduce
@@ -16,17 +16,15 @@ from operator import or_
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
-from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, FacePoint, parse_character, split_file
+from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import Person
 from scenivid.video.container import is_pipe
-from scenivid.video.reading.reader import VideoReader
 
 _ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it may lose these choices"}
 """What becomes of each option's face where it isn't confirmed."""
@@ -64,20 +62,14 @@ class ChosenFaces:
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     @classmethod
-    def locate(
-        cls,
-        settings: StylizeSettings,
-        reader: VideoReader | None,
-        cache: ModelCache,
-        notes: list[str],
-        cut_edits: Mapping[int, bool] | None = None,
-    ) -> ChosenFaces:
-        """Find the faces that the settings point at, in the source of `reader`.
+    def locate(cls, request: Request) -> ChosenFaces:
+        """Find the faces that the settings point at, in the request's source.
 
         Raises:
             CheckpointError: there are points, and the face models are missing.
             ConfigError: a point has no face, or the source can be read only once.
         """
+        settings, reader = request.settings, request.origin or request.reader
 
         def target(option: str, text: str) -> _Target:
             if reader is None or is_pipe(reader.info.path):
@@ -87,8 +79,8 @@ class ChosenFaces:
             point = FacePoint.parse(text, settings.start)
             try:
                 extras = allow_face_models(settings)
-                path = cache.face_path(
-                    reader.info.path, point, settings.reading, settings.lut, extras, cut_edits
+                path = request.model_cache.face_path(
+                    reader.info.path, point, request.reading, settings.lut, extras, request.cut_edits
                 )
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc
@@ -102,11 +94,11 @@ class ChosenFaces:
                 everyone |= choices
             elif split_file(point)[0] is None:
                 characters.append((target("--character", point), choices))
-            elif lineup := settings.look.lineup:
+            elif lineup := request.lineup:
                 characters.append((_Guest(lineup.points[point]), choices))
             else:
                 raise ConfigError(f"--character {point}: {FILE_NEEDS_ONE_CAST}")
-        return cls(kept, everyone, characters, notes)
+        return cls(kept, everyone, characters, request.notes)
 
     def assign_roles(
         self, survey: Survey, models: PeopleModels, parser: Parser

@@ -27,6 +27,7 @@ from scenivid.video.pairing import frame_times
 from scenivid.video.patterns import check_output
 from scenivid.video.random_access import IndexedReader, frame_index_at
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
 from scenivid.video.tonemap import as_sdr
 from scenivid.video.writing.writer import is_standard_output
@@ -48,11 +49,13 @@ class PrestylizedReader:
         source: VideoReader,
         settings: StylizeSettings,
         notes: list[str] | None = None,
+        reading: ReadSettings | None = None,
     ) -> None:
         """Open the stylized video and match its frames with those of `source`, which is not read.
 
         Args:
             notes: receives messages for the user, also while frames are read.
+            reading: replaces that of the settings.
 
         Raises:
             InputError: the video can't be read, ends long before the source, or has another aspect ratio.
@@ -60,7 +63,7 @@ class PrestylizedReader:
         """
         path = stylized.path
         self._path, self._source = path, source
-        self._reading = replace(settings.reading, rate_hz=None).for_result_of(source.info)
+        self._reading = replace(reading or settings.reading, rate_hz=None).for_result_of(source.info)
         self._video = IndexedReader(path, self._reading)
         self._source_copy: IndexedReader | None = None
         self._position = 0
@@ -214,7 +217,11 @@ def has_own_flicker(settings: StylizeSettings, source: Path) -> bool:
 
 @contextmanager
 def open_prestylized(
-    settings: StylizeSettings, source: VideoReader, output: Path | None = None, notes: list[str] | None = None
+    settings: StylizeSettings,
+    source: VideoReader,
+    output: Path | None = None,
+    notes: list[str] | None = None,
+    reading: ReadSettings | None = None,
 ) -> Iterator[PrestylizedReader | None]:
     """Open the video that another program has stylized, or yield None if the settings name none.
 
@@ -227,7 +234,7 @@ def open_prestylized(
         return
     if output is not None and not is_standard_output(output):
         check_output(output, stylized.path, overwrite=True)
-    with closing(PrestylizedReader(stylized, source, settings, notes)) as reader:
+    with closing(PrestylizedReader(stylized, source, settings, notes, reading)) as reader:
         yield reader
 
 

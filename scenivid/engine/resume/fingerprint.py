@@ -11,6 +11,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.settings import StylizeSettings, field_values, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import settings_for_entry
@@ -82,10 +83,13 @@ class Fingerprint:
     """For some settings, other values that this output satisfies as well, or their former spelling."""
 
     @classmethod
-    def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
+    def of(
+        cls, source: Path, settings: StylizeSettings, weights: str | None, lineup: Lineup | None = None
+    ) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
-        stored = _stored_with_shots(source, settings, weights, identify_input)
-        by_stat = _stored_with_shots(source, settings, weights, stat_digest)  # as up to release 2.0
+        cast = lineup.digest if lineup else None
+        stored = _stored_with_shots(source, settings, weights, identify_input, cast)
+        by_stat = _stored_with_shots(source, settings, weights, stat_digest, cast)  # as up to release 2.0
         equivalents = {name: [value] for name, value in by_stat.items() if value != stored[name]}
         return cls(_path_text(source), stat_digest(source), stored, equivalents=equivalents)
 
@@ -173,6 +177,7 @@ def stored_settings(
     settings: StylizeSettings,
     weights: str | None,
     identify: Callable[[Path], str] = identify_input,
+    cast: str | None = None,
 ) -> dict[str, Any]:
     """`Fingerprint.settings`, apart from the entries of `--shots`."""
     values = field_values(settings)
@@ -189,8 +194,8 @@ def stored_settings(
         values["order"] = "auto"  # it has no effect, as for the videos of a batch
     if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
         values["onnx_output_range"] = settings.onnx.output_range
-    if (lineup := settings.look.lineup) and lineup.digest:
-        values["cast"] = lineup.digest
+    if cast:
+        values["cast"] = cast
     stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
     return {**stored, "network": weights}
 
@@ -206,6 +211,7 @@ def digest_looks(
     weights: str | None,
     entries: Iterable[ShotEntry],
     identify: Callable[[Path], str] = identify_input,
+    cast: str | None = None,
 ) -> list[str]:
     """The same for the shot of each entry. `weights` are those of the run."""
     digest_weights = cache(weights_digest)
@@ -216,7 +222,7 @@ def digest_looks(
             is_own = "style" in entry.options or shot.style != settings.style
             try:
                 shot_weights = digest_weights(shot.style) if is_own else weights
-                stored = stored_settings(source, shot, shot_weights, identify)
+                stored = stored_settings(source, shot, shot_weights, identify, cast)
             except OSError as exc:
                 raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
         digests.append(digest_look(stored))
@@ -275,11 +281,15 @@ def stat_digest(path: Path) -> str:
 
 
 def _stored_with_shots(
-    source: Path, settings: StylizeSettings, weights: str | None, identify: Callable[[Path], str]
+    source: Path,
+    settings: StylizeSettings,
+    weights: str | None,
+    identify: Callable[[Path], str],
+    cast: str | None,
 ) -> dict[str, Any]:
-    stored = stored_settings(source, settings, weights, identify)
+    stored = stored_settings(source, settings, weights, identify, cast)
     if entries := [entry for entry in shot_entries(settings) if entry.has_effect]:
-        looks = digest_looks(source, settings, weights, entries, identify)
+        looks = digest_looks(source, settings, weights, entries, identify, cast)
         cuts = ({None: False, True: True, False: -1}[entry.cut] for entry in entries)  # stored as in 2.0
         shots = ([entry.time_text, cut, look] for entry, cut, look in zip(entries, cuts, looks, strict=True))
         stored["shots"] = digest_json(sorted(shots))

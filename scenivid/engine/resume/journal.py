@@ -82,6 +82,7 @@ class FirstChoices:
     """Whether a source in another pixel format is converted to YUV, rather than to RGB."""
     colour_memory: bool = True
     own_flicker: bool = True
+    known_orders: tuple[str, ...] = ()
 
 
 @dataclass
@@ -136,11 +137,6 @@ class Journal:
             pinned["tone_map"] = self.resolved.get("tone_map", "standard")
         return replace(settings, **pinned) if pinned else settings
 
-    def keep_order(self, settings: StylizeSettings) -> StylizeSettings:
-        """Return settings that read image sequences in the order in which the output was started."""
-        look = replace(settings.look, known_orders=known_orders(self.resolved.get("order")))
-        return replace(settings, look=look)
-
     @property
     def first_choices(self) -> FirstChoices:
         if not (resolved := self.resolved):
@@ -150,6 +146,7 @@ class Journal:
             converted_planes="converted_to" in resolved,
             colour_memory=COLOUR_MEMORY in resolved,
             own_flicker="engine" not in resolved,  # with an engine, the source was read as two videos
+            known_orders=known_orders(resolved.get("order")),
         )
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:

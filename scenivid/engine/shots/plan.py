@@ -216,7 +216,7 @@ class ShotPlanner:
             _log.info("Finding the shots in %s", self.source.name)
         settings = self.settings
         with open_video(
-            self.source, settings.decoder, settings.start, settings.duration, settings.reading
+            self.source, settings.decoder, settings.start, settings.duration, self.request.reading
         ) as reader:
             cuts = list(self._measure_lead_ins(reader))
         if path is not None:
@@ -270,7 +270,8 @@ class ShotPlanner:
         # Each of a worker's parts plans again, so entries with the same options are resolved once.
         distinct = {entry.look_key: entry for entry in entries.values() if entry.options}
         weights = self.journal.fingerprint.settings["network"]
-        digests = digest_looks(self.source, self.settings, weights, distinct.values())
+        cast = self.journal.fingerprint.settings.get("cast")
+        digests = digest_looks(self.source, self.settings, weights, distinct.values(), cast=cast)
         looks = {}
         for (key, entry), digest in zip(distinct.items(), digests, strict=True):
             if digest != self._run_look:
