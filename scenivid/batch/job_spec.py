@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from os.path import realpath, relpath
 from pathlib import Path
+from typing import Any
 
-from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.arguments import convert_path_fields
@@ -33,8 +33,8 @@ class Job:
     """All sources of the batch, if they share one cast."""
     error: str | None = None
     """Why the source couldn't join that cast, which fails the job."""
-    lineup: Lineup | None = field(default=None, repr=False, compare=False)
-    """Its part of that cast."""
+    lineup: Any = field(default=None, repr=False, compare=False)
+    """Its part of that cast, as an opaque value that `run_jobs` sets."""
 
     def __post_init__(self) -> None:
         convert_path_fields(self, Job)
