@@ -173,5 +173,6 @@ def test_a_changed_shot_is_rendered_and_the_rest_is_copied_from_a_result_that_st
         after = frames(second)
         assert second["frames_copied"] == 6 and np.array_equal(frames(first), before)
         assert np.array_equal(after[:6], before[:6]) and after[6:].mean() < before[6:].mean() - 10
-        twice = render(client, source, wait_for, shots=[{"at": "7f"}, {"at": "8f"}])
-        assert twice["error"].startswith("shots.toml: entry 2 (at 8f)")
+        nobody = {"at": "8f", "faces": "anime", "keep_face": ["50%,50%"]}  # only the run can refuse it
+        failed = render(client, source, wait_for, shots=[{"at": "2f"}, nobody])
+        assert failed["error"].startswith("shots.toml: entry 2 (at 8f)")
