@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
-from dataclasses import dataclass, field
+from collections.abc import Container, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,8 +17,10 @@ from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.shots import KnownCuts, SegmentLengths
 from scenivid.styles.interface import Stylizer
+from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
+    from scenivid.engine.people.lineup import Lineup
     from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.video.reading.reader import VideoReader
 
@@ -47,7 +49,9 @@ class Request:
     segment_lengths: SegmentLengths | None = None
     """None makes the whole run one segment."""
     known_cuts: KnownCuts | None = None
-    """They replace the detection, so that all looks of a run agree on its shots."""
+    """The shots of a run with several looks, each of which is rendered without the frames before it."""
+    cut_edits: Mapping[int, bool] = field(default_factory=dict)
+    """The frames at which the entries of `--shots` add (True) or remove (False) a cut."""
     model_cache: ModelCache = field(default_factory=default_cache)
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""
@@ -77,3 +81,12 @@ class Request:
     """Where frames may wait on the disk; None for the system's temporary folder."""
     job_folder: Path | None = None
     """What all workers and passes of a job share, and is deleted with it; None if it has no such folder."""
+    known_orders: tuple[str, ...] = ()
+    """For a resumed run, the `ReadSettings.known_orders` with which it began."""
+    lineup: Lineup | None = None
+    """For a job of a batch with one cast, its characters."""
+
+    @property
+    def reading(self) -> ReadSettings:
+        """How to open the source again, or a mask."""
+        return replace(self.settings.reading, known_orders=self.known_orders)

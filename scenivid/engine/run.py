@@ -15,7 +15,7 @@ from typing import Any
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
-from scenivid.engine.resolved_style import PreparationTime
+from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
@@ -33,6 +33,9 @@ from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.location import log_kept_location, put_location_first
 from scenivid.video.writing.writer import is_standard_output
+
+_unreported_s: dict[Path | None, float] = {}
+"""By the keyframes' cache file. `keyframe_settings` and `stylize` are separate calls, with one report."""
 
 
 @dataclass(frozen=True)
@@ -123,23 +126,24 @@ def stylize_cached(
     settings: StylizeSettings,
     progress: Progress | None = None,
     stylizer: Stylizer | None = None,
+    lineup: Lineup | None = None,
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
-    started = time.perf_counter()
+    started, requested = time.perf_counter(), settings
     piped = is_standard_output(output)
     if (settings.resume or settings.update) and (piped or str(source) == "-"):
         flag = "--resume" if settings.resume else "--update"
         raise ConfigError(f"{flag} needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
-    fingerprint = fingerprint_of(source, settings, stylizer)
+    fingerprint = fingerprint_of(source, settings, stylizer, lineup)
 
     def render(journal: Journal) -> tuple[Session, int]:
         earlier = find_earlier(source, output, target, settings, fingerprint)
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if restarts := journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary, journal.shots, journal.seconds = [], None, [], 0.0
-        with Session(source, output, settings, journal, stylizer, cache, earlier) as session:
+        with Session(source, output, settings, journal, stylizer, cache, earlier, lineup) as session:
             if restarts:
                 journal.write()
             setup_observer.get()(RunSetup.of(settings, session.resolved))
@@ -154,17 +158,17 @@ def stylize_cached(
     else:
         session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
     report = make_report(session, frames, output, time.perf_counter() - started)
-    return add_keyframe_time(report, settings)
+    return add_keyframe_time(report, requested)
 
 
-def with_keyframe_time(settings: StylizeSettings, seconds: float) -> StylizeSettings:
-    """Attach the time that their keyframes took to prepare, for the first run that renders the settings."""
-    return replace(settings, look=replace(settings.look, preparation=PreparationTime(seconds)))
+def record_keyframe_time(settings: StylizeSettings, seconds: float) -> None:
+    """Keep the time that their keyframes took to prepare, for the next run that renders them."""
+    _unreported_s[settings.carried] = seconds
 
 
 def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
     """Include the time of the settings' keyframes in a report, unless an earlier report has it."""
-    if settings.carried is None or not (before_s := settings.look.preparation.take()):
+    if not (before_s := _unreported_s.pop(settings.carried, 0.0)):
         return report
     seconds = report.seconds + before_s
     return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)
@@ -189,7 +193,9 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
     )
 
 
-def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:
+def fingerprint_of(
+    source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None, lineup: Lineup | None = None
+) -> Fingerprint:
     """Return the fingerprint of a run, which must match that of an interrupted run in order to resume it.
 
     Raises:
@@ -197,7 +203,9 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
     """
     try:
         weights = weights_digest(settings.style) if stylizer is None else identify_stylizer(stylizer)
-        return Fingerprint.of(source, settings, weights).with_content(source, quick=not settings.resume)
+        return Fingerprint.of(source, settings, weights, lineup).with_content(
+            source, quick=not settings.resume
+        )
     except OSError as exc:
         if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc
