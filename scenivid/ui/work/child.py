@@ -1,8 +1,8 @@
 """Child processes of the server: `python -m scenivid.ui.work.child LOCK COMMAND …`.
 
-`stylize …` runs `python -m scenivid` in place, and the other commands are those of `tasks`. A child
-terminates as on SIGTERM when its stdin closes. That is how the server stops it, and how it notices that the
-server has died. A child first waits for LOCK, so that it never overlaps with the child of an earlier server.
+`stylize …` runs the command line unchanged, and the other commands are those of `tasks`. A child terminates
+as on SIGTERM when its stdin closes. That is how the server stops it, and how it notices that the server has
+died. A child first waits for LOCK, so that it never overlaps with the child of an earlier server.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import runpy
 import signal
 import subprocess
 import sys
@@ -169,11 +168,12 @@ def run_command(lock: str | None, arguments: Sequence[str], interrupt: threading
     with locks.hold(Path(lock), wait=True) if lock else contextlib.nullcontext():
         if command == "stylize":
             assert lock is not None
+            from scenivid.cli import main as scenivid
             from scenivid.ui.work.latest_frame import writing_frames
 
             sys.argv = ["scenivid", command, *rest]
             with writing_frames(Path(lock).parent):
-                runpy.run_module("scenivid", run_name="__main__")
+                scenivid()
         else:
             from scenivid.ui.work import tasks
 

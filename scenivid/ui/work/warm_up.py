@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import runpy
 from collections.abc import Mapping
 from dataclasses import replace
 from importlib import import_module
@@ -25,8 +24,8 @@ def warm_up(values: Mapping[str, Any], meter: Meter) -> None:
         if "output" not in values:
             render_preview({**values, "folder": folder}, meter)
             return
-        runpy.run_module("scenivid")  # loads the program that a job runs, without starting it
-        import_module("scenivid.ui.work.latest_frame")
+        for module in "scenivid.cli.commands.stylize", "scenivid.ui.work.latest_frame":
+            import_module(module)
         choices = Choices.from_json(values["choices"])
         source = Path(values["source"])
         output = Path(folder, values["output"])
