@@ -19,6 +19,8 @@ from scenivid.machine.paths import cache_dir
 
 _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
+_MAX_CUT_BYTES = 128 << 10
+"""The same for cuts: a few thousand lists, so that trimming the folder stays quick."""
 _LARGE_FILE_BYTES = 32 << 20
 """Hashing a smaller file takes no noticeable time."""
 _CHECKSUM_BYTES = 4
@@ -31,7 +33,7 @@ class CompiledCache:
     """Entries are read from any of its folders, and written to the first writable one."""
 
     folders: tuple[Path, ...]
-    max_bytes: int = _MAX_BYTES
+    max_bytes: int
 
     def read(self, name: str) -> bytes | None:
         """The content of an entry; None unless it is intact, because damaged code would crash the process."""
@@ -70,19 +72,19 @@ class CompiledCache:
 
 def model_cache() -> CompiledCache:
     """The cache of models, in the user's cache folder."""
-    return CompiledCache(_user_folders("models"))
+    return CompiledCache(_user_folders("models"), _MAX_BYTES)
 
 
 def kernel_cache() -> CompiledCache:
     """The cache of kernels: in `$NUMBA_CACHE_DIR` if that is set, and in the user's cache folder."""
     chosen = os.environ.get("NUMBA_CACHE_DIR")
     first = [Path(chosen, "scenivid-kernels")] if chosen else []
-    return CompiledCache((*first, *_user_folders("kernels")))
+    return CompiledCache((*first, *_user_folders("kernels")), _MAX_BYTES)
 
 
 def cut_cache() -> CompiledCache:
-    """The cache of the sources' cuts. It holds a few thousand lists, so that trimming it stays quick."""
-    return CompiledCache(_user_folders("cuts"), 128 << 10)
+    """The cache of the sources' cuts."""
+    return CompiledCache(_user_folders("cuts"), _MAX_CUT_BYTES)
 
 
 def entry_name(*inputs: object) -> str:

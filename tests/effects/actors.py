@@ -136,6 +136,7 @@ class Studio:
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
         monkeypatch.setattr(people_tracker, "search_frame", self.detect)
         monkeypatch.setattr("scenivid.engine.people.surveyor.search_frame", self.detect)
+        monkeypatch.setattr("scenivid.stages.overlays.faces.search_squares", self.detect)
         monkeypatch.setattr(accessories, "classify_accessories", self.classify)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(eye_votes, "detect_eyes", self.detect_eyes)
