@@ -247,7 +247,7 @@ FILES = (
     DeviceFile("AVCHD.MTS", avchd, frames=20, size=(120, 96), notes=("interlaced", "as AAC")),
     DeviceFile("DV tape.dv", dv, frames=20, size=(720, 576), notes=("interlaced", "as AAC")),
     DeviceFile("OBS.mkv", obs, audio=("aac", "aac")),
-    DeviceFile("Zoom.mp4", zoom, frames=11, seconds=0.84),
+    DeviceFile("Zoom.mp4", zoom, frames=11, seconds=0.76),
     DeviceFile("browser.webm", browser, notes=("as AAC",)),
     DeviceFile("WhatsApp.mp4", whatsapp, size=(96, 160)),
     DeviceFile("DVD.VOB", dvd, frames=200, seconds=8, size=(120, 96), notes=("as AAC",), late=7.5),
