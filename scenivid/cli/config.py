@@ -12,7 +12,6 @@ json = true
 
 from __future__ import annotations
 
-import difflib
 import logging
 from collections.abc import Mapping
 from importlib import import_module
@@ -23,7 +22,7 @@ import click
 
 from scenivid.cli.command import option_name
 from scenivid.cli.options import SHARED
-from scenivid.engine.configuration import read_config
+from scenivid.engine.configuration import read_config, unknown_key
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.paths import config_file, misnamed_config
@@ -48,11 +47,11 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
     top_level = {_dashed(key): value for key, value in values.items() if not isinstance(value, dict)}
     for key in top_level:
         if key not in SHARED:
-            raise _unknown_key(path, key, [*SHARED, *names])
+            raise unknown_key(path, key, [*SHARED, *names])
     tables = {key: value for key, value in values.items() if isinstance(value, dict)}
     for key in tables:
         if key not in names:
-            raise _unknown_key(path, key, names)
+            raise unknown_key(path, key, names)
     return {
         name: _command_defaults(path, name, command, top_level, tables.get(name, {}))
         for name, command in commands.items()
@@ -71,13 +70,13 @@ def _command_defaults(
                 raise ConfigError(f"{path}: {name} {sub} is a command: put its options under [{name}.{sub}]")
             defaults[sub] = _command_defaults(path, f"{name}.{sub}", subcommand, top_level, subtable)
         for key in table.keys() - defaults.keys():
-            raise _unknown_key(path, f"{name}.{key}", [f"{name}.{sub}" for sub in defaults])
+            raise unknown_key(path, f"{name}.{key}", [f"{name}.{sub}" for sub in defaults])
         return defaults
     options = {option_name(option): option for option in command.params if isinstance(option, click.Option)}
     command_values = {_dashed(key): value for key, value in rename_keys(table).items()}
     for key in command_values:
         if key not in options:
-            raise _unknown_key(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
+            raise unknown_key(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
     # A command may have an unrelated option with the name of a shared one.
     shared = {key: value for key, value in top_level.items() if getattr(options.get(key), "shared", False)}
     return {
@@ -108,9 +107,3 @@ def _validate(path: Path, option: click.Option, name: str, value: Any) -> Any:
 
 def _dashed(key: str) -> str:
     return key.replace("_", "-")
-
-
-def _unknown_key(path: Path, key: str, known: Mapping[str, object] | list[str]) -> ConfigError:
-    matches = difflib.get_close_matches(key, list(known), n=1)
-    hint = f"did you mean {matches[0]}?" if matches else f"valid keys: {', '.join(sorted(known))}"
-    return ConfigError(f"{path}: unknown {key!r}; {hint}")

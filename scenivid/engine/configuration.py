@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import difflib
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,10 @@ _ONNX_FIELDS["onnx_range"] = "value_range"
 _KINDS = {name: option.kind for name, option in OPTIONS.items()} | dict.fromkeys(_ONNX_FIELDS, "text")
 _KINDS |= dict.fromkeys(("character", "keep_face"), "list") | {"shots": "file"}
 _KINDS |= dict.fromkeys(("serial", "update", "onnx_tensorrt"), "flag")
+_COMMAND_KEYS = {"painted", "propagation", "workers", "ray"}
+_COMMAND_KEYS |= {"json", "progress", "quiet", "verbose", "debug", "log_file"}
+STYLIZE_KEYS = {name.replace("_", "-") for name in _KINDS.keys() | _COMMAND_KEYS}
+"""The options of `scenivid stylize`: the settings, and those on which the command itself acts."""
 _FLAG_WORDS = dict.fromkeys(("1", "true", "t", "yes", "y", "on"), True)
 _FLAG_WORDS |= dict.fromkeys(("0", "false", "f", "no", "n", "off"), False)
 
@@ -46,6 +51,13 @@ def read_config(path: Path) -> dict[str, Any] | None:
     return values
 
 
+def unknown_key(path: Path, key: str, known: Collection[str]) -> ConfigError:
+    """The error for a key of config.toml, which suggests a known one."""
+    matches = difflib.get_close_matches(key, list(known), n=1)
+    hint = f"did you mean {matches[0]}?" if matches else f"valid keys: {', '.join(sorted(known))}"
+    return ConfigError(f"{path}: unknown {key!r}; {hint}")
+
+
 def environment_names(command: str, option: str, is_shared: bool) -> list[str]:
     """Return the variables that set an option, by precedence: SCENIVID_BATCH_STYLE, then SCENIVID_STYLE."""
     prefixes = [f"SCENIVID_{command}", "SCENIVID"] if is_shared else [f"SCENIVID_{command}"]
@@ -59,6 +71,8 @@ def add_configured(options: Mapping[str, Any], source: Path, output: Path) -> di
     table = top_level.get("stylize")
     keys = [*top_level.items(), *rename_keys(table if isinstance(table, dict) else {}).items()]
     stored = {key.replace("-", "_"): value for key, value in keys if not isinstance(value, dict)}
+    if unknown := {name.replace("_", "-") for name in stored} - STYLIZE_KEYS:
+        raise unknown_key(path, min(unknown), STYLIZE_KEYS)
     configured = {}
     for name in _KINDS.keys() - options.keys():
         variables = environment_names("stylize", name, name not in SINGLE_VIDEO)

@@ -11,13 +11,13 @@ from typing import Any
 import click
 import pytest
 
-from scenivid.cli.command import find_inapplicable
+from scenivid.cli.command import find_inapplicable, option_name
 from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.cli.config import read_defaults
 from scenivid.effects.settings import Effects
 from scenivid.engine import StylizeSettings
 from scenivid.engine.applicability import STYLE_RULES
-from scenivid.engine.configuration import SINGLE_VIDEO
+from scenivid.engine.configuration import SINGLE_VIDEO, STYLIZE_KEYS
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import merge_settings
 from scenivid.errors import ConfigError
@@ -176,3 +176,8 @@ def test_a_character_without_drawn_faces_is_an_error_unless_it_is_a_default() ->
     assert parse("--style=cel").character is None
     with pytest.raises(ConfigError, match="pass --faces anime"):
         parse("--style=cel", "--character=design=soft")
+
+
+def test_the_web_ui_knows_every_key_of_stylize():
+    options = [one for one in command.params if isinstance(one, click.Option)]
+    assert set(map(option_name, options)) == STYLIZE_KEYS
