@@ -31,7 +31,7 @@ def failure_reason(error: Exception | str) -> str:
         return "the proxy requires authentication, HTTP 407: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
     if "CERTIFICATE_VERIFY_FAILED" in reason:
         return "the server's certificate is not trusted: set REQUESTS_CA_BUNDLE to your network's certificate"
-    if "ConnectionPool(" in reason:
+    if re.search(r"ConnectionPool\(|didn't respond within", reason):  # newer versions of pip reword it
         return "no connection"
     return reason.partition(" for url: ")[0]
 
