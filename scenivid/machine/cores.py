@@ -6,8 +6,10 @@ import contextlib
 import ctypes
 import os
 import sys
+import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
 # OpenMP reads this once, when torch loads. Threads that busy-wait would starve the other stages.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
@@ -95,11 +97,37 @@ def frame_memory() -> Iterator[None]:
         _tune_malloc(_DEFAULT_MEMORY)
 
 
+@contextlib.contextmanager
+def keep_priority() -> Iterator[None]:
+    """Undo a change of this thread's scheduling policy in the block, also for the threads that began in it.
+
+    As root, SVT-AV1 gives real-time priority to its threads and to the one that opens it. They would starve
+    every other program, and so would each thread and process that inherits that priority.
+    """
+    if sys.platform != "linux":
+        yield
+        return
+    policy, priority = os.sched_getscheduler(0), os.sched_getparam(0)
+    others = _thread_ids() - {threading.get_native_id()}
+    try:
+        yield
+    finally:
+        if os.sched_getscheduler(0) != policy:
+            for thread in _thread_ids() - others:
+                with contextlib.suppress(ProcessLookupError):  # it has ended
+                    os.sched_setscheduler(thread, policy, priority)
+
+
 def release_memory() -> None:
     """Return free heap memory to the system; what closed encoders have freed would otherwise accumulate."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
             ctypes.CDLL(None).malloc_trim(0)
+
+
+def _thread_ids() -> set[int]:
+    """Linux's IDs of this process's threads, including those of libraries."""
+    return {int(task.name) for task in Path("/proc/self/task").glob("*")}
 
 
 def _tune_malloc(settings: tuple[tuple[int, int], ...]) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 import av
 from make_clips import write_clip
 
+from scenivid.machine.cores import keep_priority
 from scenivid.video.writing.encoding.frames import quiet_encoders
 
 FRAMES = 60
@@ -35,7 +36,7 @@ def captioned(
 ) -> Path:
     """Sixty frames at 25 a second with captions in one field or two; a `disc` has them once a group."""
     plain = path.with_name(f"plain{'.mpg' if codec == 'mpeg2video' else '.mp4'}")
-    with quiet_encoders():  # the first SVT-AV1 encoder sets the log level for all later tests
+    with quiet_encoders(), keep_priority():  # SVT-AV1's log level and priority would stay for later tests
         write_clip(plain, ticks=range(FRAMES), codec=codec, options={"bf": "0", "g": "15"}, matrix=1)
     with av.open(str(plain)) as source, av.open(str(path), "w") as output:
         track = output.add_stream_from_template(source.streams.video[0], opaque=True)

@@ -17,6 +17,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
+from scenivid.machine.cores import keep_priority
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import ColourTags, apply_tags, output_tags
@@ -259,7 +260,7 @@ def _add_video_stream(
         context.codec_tag = encoding.codec.mov_tag
     apply_tags(context, tags)
     try:
-        with quiet_encoders():
+        with quiet_encoders(), keep_priority():
             context.open()
     except FFmpegError as exc:
         raise OutputError(
