@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.resume.work_folder import has_unfinished_parts
-from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
+from scenivid.engine.run import Report, stylize_cached
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
@@ -37,5 +37,4 @@ def stylize_video(
     from scenivid.cluster.pool import InlinePool
     from scenivid.cluster.split import stylize_in_parts
 
-    report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress, lineup)
-    return add_keyframe_time(report, settings)
+    return stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress, lineup)

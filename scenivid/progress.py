@@ -77,6 +77,19 @@ class ProgressState:
 ProgressDisplay = Callable[[ProgressState], None]
 
 
+def throttle(show: ProgressDisplay, every_s: float) -> ProgressDisplay:
+    """Return a display that passes on the first state, one every `every_s` seconds, and each file's last."""
+    due = time.monotonic()
+
+    def show_if_due(state: ProgressState) -> None:
+        nonlocal due
+        if state.finished or time.monotonic() >= due:
+            due = time.monotonic() + every_s
+            show(state)
+
+    return show_if_due
+
+
 class RateEstimator:
     """Estimates the recent rate of progress over a sliding window.
 

@@ -45,8 +45,6 @@ LEVEL = {
     "__main__": 9,
 }
 """A package may import from its own level and from those below."""
-UPWARDS = ["ui/work/child.py imports scenivid.cli", "ui/work/child.py imports scenivid.cli.main"]
-"""The one exception: a job of the web UI runs the command line."""
 APART = {("training", "evaluation"), ("training", "keyframes"), ("styles", "motion")}
 """Neither knows the other."""
 ONLY_IN = {
@@ -107,7 +105,7 @@ def test_imports_point_down(imports: dict[str, set[str]]) -> None:
                 continue
             if LEVEL[other] > LEVEL[package] or {(package, other), (other, package)} & APART:
                 wrong.append(f"{place} imports {name}")
-    assert wrong == UPWARDS
+    assert not wrong
 
 
 def test_no_import_goes_in_a_circle(imports: dict[str, set[str]]) -> None:

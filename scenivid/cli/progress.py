@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -13,7 +12,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.terminal import escape_controls
-from scenivid.progress import Meter, ProgressDisplay, ProgressState
+from scenivid.progress import Meter, ProgressDisplay, ProgressState, throttle
 
 ProgressCallback = Callable[[int, int | None], None]
 _PLAIN_S = 10.0
@@ -71,16 +70,7 @@ def show_progress(
 
 
 def _line_display(every_s: float, on_stderr: bool = True) -> ProgressDisplay:
-    """Return a display that prints a progress line at the start, every `every_s` seconds, and per file."""
-    due = time.monotonic()
-
-    def show(state: ProgressState) -> None:
-        nonlocal due
-        if state.finished or time.monotonic() >= due:
-            due = time.monotonic() + every_s
-            terminal.progress_line(state, on_stderr)
-
-    return show
+    return throttle(lambda state: terminal.progress_line(state, on_stderr), every_s)
 
 
 @contextmanager

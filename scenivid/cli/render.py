@@ -59,6 +59,7 @@ def render_video(
     """
     from scenivid.cli.first_line import announce_runs
     from scenivid.dispatch import stylize_video
+    from scenivid.engine.run import add_keyframe_time
     from scenivid.imaging.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
 
@@ -70,7 +71,7 @@ def render_video(
     if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
-        _open_steps(settings, prepare) as (settings, open_step),
+        _open_steps(settings, prepare) as (settings, open_step, keyframe_s),
         resume_hint(lambda notes: notes[-1] if notes else _resume_hint(output)),
         announce_runs(settings, ray),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
@@ -91,6 +92,7 @@ def render_video(
             show(done, expected)
 
         report = stylize_video(source, output, settings, progress, pool=pool)
+    report = add_keyframe_time(report, keyframe_s)
     for note in report.notes:
         terminal.say(note)
     for character in report.characters:
@@ -120,19 +122,17 @@ def _real_hint(report: Report, settings: StylizeSettings) -> str:
 @contextmanager
 def _open_steps(
     settings: StylizeSettings, prepare: Callable[[ProgressFactory], StylizeSettings] | None
-) -> Iterator[tuple[StylizeSettings, ProgressFactory]]:
-    """Yield the settings to render, and a progress display that continues the one of their preparation."""
+) -> Iterator[tuple[StylizeSettings, ProgressFactory, float]]:
+    """Yield the settings to render, a display that continues that of their preparation, and its seconds."""
     if prepare is None:
-        yield settings, show_progress
+        yield settings, show_progress, 0.0
         return
-    from scenivid.engine.run import record_keyframe_time
     from scenivid.keyframes.progress import open_keyframe_meter
 
     started = time.perf_counter()
     with progress_display() as show, open_keyframe_meter(show, renders=True) as meter:
         settings = prepare(meter)
-        record_keyframe_time(settings, time.perf_counter() - started)  # with its imports
-        yield settings, meter
+        yield settings, meter, time.perf_counter() - started
 
 
 def _keyframe_hint(report: Report) -> str:

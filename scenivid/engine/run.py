@@ -34,9 +34,6 @@ from scenivid.video.patterns import check_output
 from scenivid.video.writing.location import log_kept_location, put_location_first
 from scenivid.video.writing.writer import is_standard_output
 
-_unreported_s: dict[Path | None, float] = {}
-"""By the keyframes' cache file. `keyframe_settings` and `stylize` are separate calls, with one report."""
-
 
 @dataclass(frozen=True)
 class Report:
@@ -58,7 +55,7 @@ class Report:
     frames_lost: int = 0
     """Number of frames lost to damage in the source, as far as that can be known."""
     keyframe_seconds: float = 0.0
-    """Time taken to locate and track painted keyframes before the first frame was rendered."""
+    """Time that a command took to locate and track painted keyframes. In Python, that is a separate call."""
     effects: tuple[str, ...] = ()
     """The effects that found something to draw, such as "faces" and "sky"."""
     characters: tuple[str, ...] = ()
@@ -129,7 +126,7 @@ def stylize_cached(
     lineup: Lineup | None = None,
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
-    started, requested = time.perf_counter(), settings
+    started = time.perf_counter()
     piped = is_standard_output(output)
     if (settings.resume or settings.update) and (piped or str(source) == "-"):
         flag = "--resume" if settings.resume else "--update"
@@ -157,21 +154,13 @@ def stylize_cached(
         session, frames = render(Journal(target, fingerprint))
     else:
         session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
-    report = make_report(session, frames, output, time.perf_counter() - started)
-    return add_keyframe_time(report, requested)
+    return make_report(session, frames, output, time.perf_counter() - started)
 
 
-def record_keyframe_time(settings: StylizeSettings, seconds: float) -> None:
-    """Keep the time that their keyframes took to prepare, for the next run that renders them."""
-    _unreported_s[settings.carried] = seconds
-
-
-def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
-    """Include the time of the settings' keyframes in a report, unless an earlier report has it."""
-    if not (before_s := _unreported_s.pop(settings.carried, 0.0)):
-        return report
-    seconds = report.seconds + before_s
-    return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)
+def add_keyframe_time(report: Report, keyframe_s: float) -> Report:
+    """Include the time of `keyframe_settings` in the report of the run that followed it."""
+    seconds = report.seconds + keyframe_s
+    return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=keyframe_s)
 
 
 def make_report(session: Session, frames: int, output: Path, seconds: float = 0.0) -> Report:

@@ -187,6 +187,12 @@ def merge_settings(
     return replace(settings, look=look, **options)
 
 
+def require_drawn_faces(settings: StylizeSettings) -> None:
+    """Raise `ConfigError` if the settings have characters that wouldn't be drawn."""
+    if settings.character and settings.faces != "anime":
+        raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
+
+
 def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
     """Return the settings with all their times in seconds, and with a `duration` in place of an `end`.
 

@@ -16,12 +16,10 @@ from fractions import Fraction
 from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from time import perf_counter
 from typing import Literal
 
 import numpy as np
 
-from scenivid.engine.run import record_keyframe_time
 from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframes
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
@@ -96,8 +94,7 @@ def keyframe_settings(
     """Track painted keyframes through a video, and return the settings that render it from them.
 
     The frame of each image, and what happens to shots without one, is logged before tracking begins.
-    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most. The
-    next report of these settings includes the time of this call.
+    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most.
 
     Args:
         painted: an image that is painted over a frame of the video, a redrawn sheet, a folder of those, or a
@@ -116,7 +113,6 @@ def keyframe_settings(
     """
     if propagation not in PROPAGATIONS:
         raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {propagation!r}")
-    started = perf_counter()
     source = Path(source)
     settings = resolve_times(source, settings)
     images = list_painted(painted, FrameClock(source, settings.reading))
@@ -142,9 +138,7 @@ def keyframe_settings(
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     background = over if keyframes and keyframes.transparent else None
-    settings = with_keyframes(settings, index, background)
-    record_keyframe_time(settings, perf_counter() - started)
-    return settings
+    return with_keyframes(settings, index, background)
 
 
 def _announce_steps(shown: ProgressFactory, cel_frames: int, flow_frames: int, has_faces: bool) -> None:

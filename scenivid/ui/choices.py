@@ -1,23 +1,24 @@
-"""The options of a web UI job, and the command line that they correspond to."""
+"""The options of a web UI job, its settings, and the equivalent command line."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, fields, make_dataclass, replace
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import fields, make_dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Annotated, Any
 
-from pydantic import BaseModel, Field, ValidationError
+import pydantic
+from pydantic import Field, StrictBool
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import default_style, find_unwanted_effects
 from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
-from scenivid.engine.settings import StylizeSettings, check_options, merge_settings, resolve_times
+from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError
 from scenivid.machine.arguments import is_number
@@ -51,6 +52,15 @@ _ALWAYS_SET = ("strength", "consistency", "inference_size")
 _UPLOAD_OPTIONS = ("sky", "mask", "like")
 _MAX_KEYFRAMES = 200
 _Keyframe = Annotated[str, Field(pattern=rf"^{UPLOAD}[^@]*(@[0-9]{{1,6}}(\.[0-9]{{1,20}})?s?)?$")]
+_Upload = Annotated[str | None, Field(pattern=f"^{UPLOAD}", description="an upload")]
+_Keyframes = Annotated[
+    tuple[_Keyframe, ...] | None,
+    Field(min_length=1, max_length=_MAX_KEYFRAMES, description=f"a list of 1 to {_MAX_KEYFRAMES} uploads"),
+]
+_Sky = Annotated[
+    str | None,
+    Field(pattern=f"^({'|'.join(SKIES)})$|^{UPLOAD}", description=f"one of {', '.join(SKIES)}, or an upload"),
+]
 _VIDEO = Path("video.mp4")
 """Stands for a source or an output where only its kind matters."""
 Files = Mapping[str, Path]
@@ -69,38 +79,12 @@ def _one_of(words: Collection[str]) -> Any:
     return Field(pattern=f"^({'|'.join(words)})$", description=f"one of {', '.join(words)}")
 
 
-class _Limits(BaseModel, strict=True, from_attributes=True):
-    """What a request may hold, beyond the limits of the settings. A description completes "… must be"."""
-
-    painted: Sequence[_Keyframe] | None = Field(
-        min_length=1, max_length=_MAX_KEYFRAMES, description=f"a list of 1 to {_MAX_KEYFRAMES} uploads"
-    )
-    over: str | None = Field(description="the name of a style")
-    propagation: str | None = _one_of(PROPAGATIONS)
-    sky: str | None = Field(
-        pattern=f"^({'|'.join(SKIES)})$|^{UPLOAD}", description=f"one of {', '.join(SKIES)}, or an upload"
-    )
-    mask: str | None = Field(pattern=f"^{UPLOAD}", description="an upload")
-    like: str | None = Field(pattern=f"^{UPLOAD}", description="an upload")
-    twos: bool | None = Field(description="true or false")
-    format: str | None = _one_of(FORMATS)
-
-    @classmethod
-    def check(cls, choices: object) -> None:
-        """Raise the first error as a `ConfigError`."""
-        try:
-            cls.model_validate(choices)
-        except ValidationError as exc:
-            (name, *index), value = exc.errors()[0]["loc"], exc.errors()[0]["input"]
-            message = f"{name} must be {cls.model_fields[str(name)].description}"
-            if index and _is_upload(value):
-                message = "a keyframe's time must be in seconds, as in upload:…@1.5"
-            raise ConfigError(f"{message}, got {value!r}") from exc
-
-
-@dataclass(frozen=True)
+@pydantic.dataclasses.dataclass(frozen=True, config={"extra": "forbid"})
 class Choices(_StyleOptions):
-    """The options of a job. Those named like a field of `StylizeSettings` have its meaning and range."""
+    """The options of a job. Those named like a field of `StylizeSettings` have its meaning and range.
+
+    An invalid one raises `ConfigError`, in which the field's description completes "… must be".
+    """
 
     style: str = StylizeSettings.style
     strength: float = StylizeSettings.strength
@@ -109,53 +93,78 @@ class Choices(_StyleOptions):
     inference_size: int | str = StylizeSettings.inference_size
     start: float | None = None
     duration: float | None = None
-    format: str | None = None
-    """One of `FORMATS`; None means mp4 for a video and png for an image. See `SourceFile.with_format`."""
+    format: Annotated[str | None, _one_of(FORMATS)] = None
+    """None means mp4 for a video and png for an image. See `SourceFile.with_format`."""
     on_error: str = StylizeSettings.on_error
-    painted: tuple[str, ...] | None = None
+    painted: _Keyframes = None
     """Upload names of painted keyframes, which replace `style`. `NAME@SECONDS` binds one to a frame."""
     hdr: str | None = None
-    sky: str | None = None
-    """One of `SKIES`, or an upload name. Here and below, None uses the style's value."""
+    sky: _Sky = None
+    """Here and below, None uses the style's value."""
     glow: float | None = None
     faces: str | None = None
     only: str | None = None
-    mask: str | None = None
-    """An upload name."""
-    twos: bool | None = None
-    like: str | None = None
-    """An upload name."""
+    mask: _Upload = None
+    twos: Annotated[StrictBool | None, Field(description="true or false")] = None
+    like: _Upload = None
     quality: str | None = None
     size: str | None = None
     keep_face: tuple[str, ...] | None = None
-    over: str | None = None
+    over: Annotated[str | None, Field(description="the name of a style")] = None
     """The style that shows through transparent keyframes; None shows the source."""
-    propagation: str | None = None
-    """One of `PROPAGATIONS`, for painted keyframes; None is auto."""
+    propagation: Annotated[str | None, _one_of(PROPAGATIONS)] = None
+    """For painted keyframes; None is auto."""
     character: tuple[str, ...] | None = None
     audio: str | None = None
     tone_map: str | None = None
     face_recognition: str | None = None
     order: str = StylizeSettings.order
-    shots: Entries | None = None
+    shots: Annotated[Entries | None, Field(description='a list such as [{"at": 4.9, "style": "scene"}]')] = (
+        None
+    )
     """The entries of `--shots`. Their options are limited like the job's own."""
     outside: str | None = None
 
+    @pydantic.model_validator(mode="wrap")
+    @classmethod
+    def _explain_errors(cls, values: Any, validate: Callable[[Any], Choices]) -> Choices:
+        try:
+            return validate(values)
+        except pydantic.ValidationError as exc:
+            (name, *index), value = exc.errors()[0]["loc"], exc.errors()[0]["input"]
+            known = cls.__pydantic_fields__  # type: ignore[attr-defined]
+            if name not in known:
+                raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}") from exc
+            message = f"{name} must be {known[name].description}"
+            if name == "painted" and index and _is_upload(value):
+                message = "a keyframe's time must be in seconds, as in upload:…@1.5"
+            raise ConfigError(f"{message}, got {value!r}") from exc
+
+    @pydantic.field_validator(*OPTIONS.keys() - {*_UPLOAD_OPTIONS, "twos"}, mode="plain", check_fields=False)
+    @classmethod
+    def _check_option(cls, value: object, info: pydantic.ValidationInfo) -> object:
+        name = str(info.field_name)
+        return None if value is None is getattr(cls, name) else OPTIONS[name].check(name, value)
+
+    @pydantic.field_validator("keep_face", "character", mode="plain")
+    @classmethod
+    def _check_points(cls, value: object, info: pydantic.ValidationInfo) -> tuple[str, ...] | None:
+        return check_face_points(value) if info.field_name == "keep_face" else check_characters(value)
+
     def __post_init__(self) -> None:
-        _Limits.check(self)
         if self.painted:
-            vars(self).update(painted=tuple(self.painted), style=PAINTED)
+            vars(self).update(style=PAINTED)
         elif self.over is not None:
             raise ConfigError("over names the style below transparent keyframes, so it needs painted")
         elif self.propagation:
             raise ConfigError("propagation says how keyframes are moved, so it needs painted")
-        check_options(self)
-        object.__setattr__(self, "keep_face", self._add_times(check_face_points(self.keep_face)))
-        object.__setattr__(self, "character", self._add_times(check_characters(self.character)))
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
-        if self.shots is not None:
-            object.__setattr__(self, "shots", check_entries(self.shots))
+        vars(self).update(
+            keep_face=self._add_times(self.keep_face),
+            character=self._add_times(self.character),
+            shots=check_entries(self.shots or ()),
+        )
 
     def _add_times(self, values: tuple[str, ...] | None) -> tuple[str, ...] | None:
         """Give each point a time, because previews have no `start` to default to."""
@@ -170,11 +179,7 @@ class Choices(_StyleOptions):
             ConfigError: an option is unknown or out of range, a style is not installed, or a request
                 that is for no job has `shots`.
         """
-        known = [field.name for field in fields(cls)]
-        for name in values:
-            if name not in known:
-                raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
-        choices = cls(**values)
+        choices = _CHOICES.validate_python(values)
         if choices.shots and not is_job:
             raise ConfigError(
                 "only a job takes shots: to preview a shot, send its options as the request's own"
@@ -232,7 +237,7 @@ class Choices(_StyleOptions):
     def keyframe_times(self) -> list[Fraction | None]:
         """The time in seconds to which each entry of `painted` is bound, if it is."""
         times = (entry.partition("@")[2].removesuffix("s") for entry in self.painted or ())
-        return [Fraction(time) if time else None for time in times]
+        return [exact_time(float(time)) if time else None for time in times]
 
     def output_format(self, still: bool) -> str:
         """Return the output format's name, such as 'mp4' or 'png'; `still` says that the source is an image.
@@ -251,47 +256,37 @@ class Choices(_StyleOptions):
             )
         return output_format
 
-    def arguments(
-        self,
-        still: bool,
-        painted: Sequence[str] = (PAINTED,),
-        files: Files = NO_FILES,
-        shots: str = SHOTS_FILE,
-    ) -> list[str]:
-        """Return the arguments of `scenivid stylize`, with all style options, to override config.toml.
+    def options(self, files: Files = NO_FILES) -> dict[str, Any]:
+        """The settings that these choices set, as precise as the command, and with `files` for uploads."""
+        style = self.over if self.painted else self.style
+        options: dict[str, Any] = {"style": style} if style else {}
+        for field in fields(self)[1:]:
+            name, value = field.name, getattr(self, field.name)
+            if is_number(value):
+                value = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)
+            is_set = value is not None and (name in STYLE_OPTIONS or value != field.default)
+            if is_set and name in (*OPTIONS, "keep_face", "character"):
+                options[name] = files.get(name, value)
+        return options
 
-        Args:
-            still: the source is an image.
-            painted: the values of `--painted`, if there are keyframes.
-            files: the paths that replace `uploads`.
-            shots: the value of `--shots`, if there are any.
-        """
-        keyframes = [word for value in painted for word in ("--painted", value)]
-        arguments = keyframes if self.painted else ["--style", self.style]
-        arguments += ["--style", self.over] if self.over else []
-        arguments += ["--propagation", self.propagation] if self.propagation else []
-        arguments += ["--shots", shots] if self.shots else []
-        for name, value in self._list_options(files).items():
+    def arguments(self, still: bool, files: Files = NO_FILES) -> list[str]:
+        """The options of the equivalent `scenivid stylize`; `still` says that the source is an image."""
+        options = self.options(files)
+        first = {
+            "painted": self.painted and PAINTED,
+            "style": options.pop("style", None),
+            "propagation": self.propagation,
+            "shots": self.shots and SHOTS_FILE,
+        }
+        arguments = []
+        for name, value in (first | options | {"codec": FORMATS[self.output_format(still)][1]}).items():
             flag = name.replace("_", "-")
             if isinstance(value, bool):
                 arguments.append(f"--{flag}" if value else f"--no-{flag}")
-            else:
-                arguments += [f"--{flag}", format_value(value)]
-        for point in self.keep_face or ():
-            arguments += ["--keep-face", point]
-        for character in self.character or ():
-            arguments += ["--character", character]
-        codec = FORMATS[self.output_format(still)][1]
-        return arguments + (["--codec", codec] if codec else [])
-
-    def _list_options(self, files: Files) -> dict[str, Any]:
-        """The single values that override config.toml, apart from the style."""
-        return {
-            field.name: str(files.get(field.name, "")) or value
-            for field in fields(self)[1:]
-            if field.name in OPTIONS and (value := getattr(self, field.name)) is not None
-            if field.name in STYLE_OPTIONS or value != field.default
-        }
+            elif value is not None:
+                for item in value if isinstance(value, tuple) else [value]:
+                    arguments += [f"--{flag}", format_value(item)]
+        return arguments
 
     def command(self, source: str, output: str, still: bool, files: Files = NO_FILES) -> str:
         """Return the shell command that gives the same result in a terminal."""
@@ -301,19 +296,13 @@ class Choices(_StyleOptions):
     def job_settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO, output: Path = _VIDEO
     ) -> StylizeSettings:
-        """Resolve the settings as a job's command line does, but for an SDR result in `output`'s format.
+        """Resolve the settings as a job does, but without `shots`, and for an SDR `output`.
 
         Raises:
             ConfigError: config.toml or an environment variable is invalid.
         """
-        options = self._list_options(files)
-        options.update(device=device, hdr="sdr", outside="keep")
-        for name, value in options.items():
-            if is_number(value):  # the job gets it with this precision
-                options[name] = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)
-        points = {"keep_face": self.keep_face, "character": self.character}
-        options |= {name: value for name, value in points.items() if value}
-        settings = merge_settings(None, options | {"style": self.over or self.style}, (source, output))
+        fixed = {"style": self.over or self.style, "device": device, "hdr": "sdr", "outside": "keep"}
+        settings = merge_settings(None, self.options(files) | fixed, (source, output))
         return settings if source is _VIDEO else resolve_times(source, settings)
 
     def settings(
@@ -329,6 +318,7 @@ class Choices(_StyleOptions):
         return choices.job_settings(source=source).reading
 
 
+_CHOICES = pydantic.TypeAdapter(Choices)
 SHOT_OPTIONS = tuple(field.name for field in fields(Choices) if field.name in LOOK_OPTIONS)
 """The options that an entry of `shots` takes."""
 
@@ -375,13 +365,13 @@ def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
     return {name: Path(path) for name, path in files.items()}
 
 
-def format_value(value: float | str) -> str:
+def format_value(value: float | Fraction | str | Path) -> str:
     """Format a value as a command-line argument; numbers get six decimals, so times keep microseconds."""
-    return value if isinstance(value, str) else f"{value:.6f}".rstrip("0").rstrip(".")
+    return str(value) if isinstance(value, str | Path) else f"{float(value):.6f}".rstrip("0").rstrip(".")
 
 
 def exact_time(value: float | None) -> Fraction | None:
-    """Round seconds to microseconds, as a Fraction, to match the time that a job's command line gets."""
+    """Round seconds to microseconds, as a Fraction, to match the time in a job's equivalent command."""
     return None if value is None else Fraction(format_value(value))
 
 

@@ -50,11 +50,11 @@ from scenivid.ui.work.propagation import (
     select_propagation,
 )
 from scenivid.ui.work.queue import Queue
+from scenivid.ui.work.render import WARM_UP_FRAMES
 from scenivid.ui.work.round_trip import ROUND_TRIP_TASKS, read_result
 from scenivid.ui.work.tasks import LAYOUTS
 from scenivid.ui.work.views import VIEWS, reuse_originals
 from scenivid.ui.work.warm import WarmWorkers
-from scenivid.ui.work.warm_up import WARM_UP_FRAMES
 
 _PREVIEW_WAIT_S = 5.0
 """Seconds for which a video preview waits for the analysis of its shot, before it starts without."""

@@ -2,30 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from scenivid.engine.shots.entries import read_entries
-from scenivid.errors import ConfigError
 from scenivid.machine.toml import format_toml
 from scenivid.styles.paths import names_file
 
 SHOTS_FILE = "shots.toml"
-"""The file in a job's folder that its command line reads."""
+"""The file that a job's equivalent command reads."""
 _LISTS = "keep_face", "character"
 """The options for which null is an empty list. For a file, it is the word none."""
-Entries = Sequence[Mapping[str, Any]]
+Entries = tuple[Mapping[str, Any], ...]
 
 
-def check_entries(shots: object) -> tuple[dict[str, Any], ...] | None:
-    """Validate entries as the command line does, and spell their keys with underscores.
-
-    Raises:
-        ConfigError: one is invalid, or `shots` is no list. Text would name a file of the server.
-    """
-    if not isinstance(shots, list | tuple):
-        raise ConfigError(f'shots must be a list such as [{{"at": 4.9, "style": "scene"}}], got {shots!r}')
+def check_entries(shots: Entries) -> Entries | None:
+    """Validate entries as the command line does, raising `ConfigError`, and spell keys with underscores."""
     read_entries(shots)
     return tuple({key.replace("-", "_"): value for key, value in entry.items()} for entry in shots) or None
 
@@ -35,14 +28,23 @@ def upload_key(index: int, option: str) -> str:
     return f"shots.{index}.{option}"
 
 
-def format_shots(entries: Entries, files: Mapping[str, Path]) -> str:
-    """The text of `SHOTS_FILE`, with `files` in place of the uploads."""
-    tables = []
+def with_files(entries: Entries, files: Mapping[str, Path]) -> list[dict[str, Any]]:
+    """The entries with `files` in place of the uploads, and with the full path of a configured style file."""
+    resolved = []
     for index, entry in enumerate(entries):
         values = {name: files.get(upload_key(index, name), value) for name, value in entry.items()}
-        if names_file(entry.get("style", "")):  # a configured one, which isn't relative to the job's folder
+        if names_file(entry.get("style", "")):
             values["style"] = Path(entry["style"]).absolute()
-        tables.append({name.replace("_", "-"): _as_toml(name, value) for name, value in values.items()})
+        resolved.append(values)
+    return resolved
+
+
+def format_shots(entries: Entries, files: Mapping[str, Path]) -> str:
+    """The text of `SHOTS_FILE`."""
+    tables = (
+        {name.replace("_", "-"): _as_toml(name, value) for name, value in entry.items()}
+        for entry in with_files(entries, files)
+    )
     return "\n".join(f"[[shot]]\n{format_toml(table)}" for table in tables)
 
 

@@ -1,11 +1,9 @@
 """Where the settings say that the stylized frames come from."""
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from scenivid.engine.run import Report, add_keyframe_time, record_keyframe_time
 from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.engine.style_source import (
     KeyframeSource,
@@ -39,11 +37,3 @@ def test_a_prestylized_video_replaces_the_model():
         PrestylizedSource(Path("other.mp4"), 12),
         "none",
     )
-
-
-def test_the_time_of_keyframes_goes_into_one_report_that_renders_them():
-    timed = with_keyframes(StylizeSettings(), CACHE)
-    record_keyframe_time(timed, 3.0)
-    report = Report(8, 1.0, 8.0, Path("out.mp4"), {}, {}, ())
-    runs = StylizeSettings(), replace(timed, style="cel"), timed
-    assert [add_keyframe_time(report, settings).seconds for settings in runs] == [1, 4, 1]

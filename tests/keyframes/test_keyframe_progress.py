@@ -5,7 +5,6 @@ import json
 import pytest
 from paintings import repainted, save, scene, sequence
 
-from scenivid import StylizeSettings, keyframe_settings, stylize
 from scenivid.cli import main
 from scenivid.keyframes.progress import CELS, KeyframeMeter
 
@@ -60,10 +59,3 @@ def test_the_command_reports_the_tracking_too(inputs, tmp_path, capsys):
     assert 0 < report["keyframe_seconds"] < report["seconds"] == pytest.approx(end["seconds"], abs=1)
     assert end["done"] == 3 and "for the keyframes" in events[-1]["text"]
     assert end["rate"] > 0 and all(event["total"] for event in events if event["event"] == "progress")
-
-
-@pytest.mark.slow
-def test_only_the_first_render_of_prepared_settings_includes_their_time(inputs, tmp_path):
-    settings = keyframe_settings(*inputs, StylizeSettings(overwrite=True), propagation="flow")
-    first, second = (stylize(inputs[0], tmp_path / "out.mp4", settings) for _ in range(2))
-    assert first.seconds > first.keyframe_seconds > second.keyframe_seconds == 0

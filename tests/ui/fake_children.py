@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -16,6 +17,7 @@ from scenivid.ui.storage import Storage
 from scenivid.ui.work.background import BackgroundTasks
 from scenivid.ui.work.jobs import JobStore
 from scenivid.ui.work.queue import Queue
+from scenivid.ui.work.render import resolve_job
 
 WAIT_S = 60
 """Until a thread must have done what takes it no time: a machine may be busy."""
@@ -39,6 +41,15 @@ class FakeChildren:
             self.begun.append(list(arguments))
             self.changed.notify_all()
         return FakeChild(self, list(arguments))
+
+    @property
+    def values(self) -> list[dict[str, Any]]:
+        """What each child was asked for."""
+        return [json.loads(values) for _, values in self.begun]
+
+    def settings(self, index: int = -1):
+        """The settings with which a job's child would render."""
+        return resolve_job(self.values[index])
 
     def tick(self) -> None:
         """Have every child that runs report its progress once more."""
@@ -72,7 +83,8 @@ class FakeChild:
             self.error = self._play.error
             return 1
         if self._arguments[0] == "stylize":
-            Path(self._arguments[2]).write_bytes(b"made of " + Path(self._arguments[1]).read_bytes()[:4])
+            values = json.loads(self._arguments[1])
+            Path(values["output"]).write_bytes(b"made of " + Path(values["source"]).read_bytes()[:4])
         return 0
 
     def stop(self) -> None:

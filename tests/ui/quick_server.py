@@ -79,20 +79,20 @@ class QuickChild:
         self.error: str | None = None
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
-        kind, *rest = self._arguments
+        kind, values = self._arguments[0], json.loads(self._arguments[1])
         if kind == "stylize":
             progress({"done": 1, "total": 4, "eta_seconds": 3.0})
             if self.hold.is_set():
-                self._show_frame(Path(rest[0]))
+                self._show_frame(Path(values["source"]))
             while self.hold.is_set():
                 if self._stopped.wait(0.02):
                     return 143
-            frames = write_inverted(Path(rest[0]), Path(rest[1]))
+            frames = write_inverted(Path(values["source"]), Path(values["output"]))
             self._result.write_text(json.dumps({"frames": frames, "seconds": 1.0, "notes": []}))
         elif kind == "moving":
-            preview(json.loads(rest[0]))
+            preview(values)
         else:
-            tasks._TASKS[kind](json.loads(rest[0]), Meter(lambda state: None))
+            tasks._TASKS[kind](values, Meter(lambda state: None))
         return 0
 
     def _show_frame(self, source: Path) -> None:

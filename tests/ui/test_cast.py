@@ -8,7 +8,6 @@ from fake_children import wait_until
 from fastapi.testclient import TestClient
 from servers import h264_clip
 
-from scenivid.cli import main
 from scenivid.engine.people.face_point import list_points
 from scenivid.engine.resume.states import save_states
 from scenivid.engine.resume.work_folder import work_folder
@@ -20,6 +19,7 @@ from scenivid.ui.face_picker import reach_chosen_faces
 from scenivid.ui.priority_lock import PriorityLock
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.preview import SHOT_STATE, render_preview
+from scenivid.ui.work.render import render_job
 
 PORTRAITS = ["30%,50%@0.25", "70%,50%@0.5"]
 POSITIONS = (30, 50, 70)
@@ -116,7 +116,7 @@ def test_a_jobs_survey_is_never_served_and_goes_with_the_job(client, service, ch
     children.wait_for(1)
     client.post(f"{url}/cancel")
     wait_until(lambda: client.get(url).json()["state"] == "stopped")
-    (arguments,) = children.begun
+    (values,) = children.values
     result = next(tmp_path.rglob(number)) / client.get(url).json()["result_name"]
     survey = work_folder(result) / "survey.states"
     survey.parent.mkdir()
@@ -132,8 +132,7 @@ def test_a_jobs_survey_is_never_served_and_goes_with_the_job(client, service, ch
     assert EMBEDDING not in client.get("/api/jobs").text
 
     if ending == "finished":
-        with pytest.raises(SystemExit, match="0"):
-            main(arguments)
+        render_job(values, Meter(lambda state: None))
         assert result.exists()
     else:
         client.delete(url, params={"undo": ending == "purged"})

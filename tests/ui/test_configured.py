@@ -1,6 +1,7 @@
 """Previews follow config.toml and the environment, as jobs do."""
 
 import io
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import av
@@ -16,6 +17,7 @@ from scenivid.machine.paths import config_file
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
 from scenivid.ui.work.preview import frame_file, render_preview
+from scenivid.ui.work.render import resolve_job
 
 pytestmark = pytest.mark.usefixtures("own_home")
 BLACK_LUT = "LUT_3D_SIZE 2\n" + "0 0 0\n" * 8
@@ -53,7 +55,9 @@ def test_a_preview_has_every_setting_of_its_job(clip, monkeypatch, capsys):
     monkeypatch.setattr("scenivid.cli.commands.stylize.render_video", lambda *run, **_: jobs.append(run[2]))
     with pytest.raises(SystemExit, match="0"):
         main(["stylize", str(clip), "out.mp4", *choices.arguments(False), "--device", "cpu"])
-    assert jobs == [preview]
+    values = {"source": clip, "output": "out.mp4", "still": False, "updates": False, "device": "cpu"}
+    job = resolve_job(values | {"choices": asdict(choices), "files": {}})
+    assert jobs == [preview] == [replace(job, resume=False)]
 
 
 def test_previews_apply_a_configured_lut_without_a_restart(client, tmp_path):

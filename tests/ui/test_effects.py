@@ -5,7 +5,6 @@ import json
 import mimetypes
 import threading
 import tomllib
-from pathlib import Path
 
 import av
 import numpy as np
@@ -50,22 +49,22 @@ def image(client, name, size=(960, 640)):
 
 
 def finished(client, children, **values):
-    """The job, and the options that its child was given."""
+    """The job, and the settings of its child."""
     job = client.post("/api/jobs", json=values).json()
     wait_until(lambda: client.get(f"/api/jobs/{job['id']}").json()["state"] == "done")
-    return job, children.begun[-1]
+    return job, children.settings()
 
 
 def test_a_job_carries_the_effects_and_keeps_its_uploads(client, service, video, children):
     sky, mask = image(client, "my sky.png"), image(client, "matte.png")
     effects = {"sky": sky, "glow": 0, "faces": "anime", "face_strength": 0.5, "only": "people", "mask": mask}
-    job, words = finished(client, children, source=video, **effects)
+    job, settings = finished(client, children, source=video, **effects)
     assert effects.items() <= job["settings"].items()
     assert job["command"].endswith(
         "--sky 'my sky.png' --glow 0 --faces anime --face-strength 0.5 --only people --mask matte.png"
     )
     client.post("/api/disk/free", json={})
-    assert all(Path(words[words.index(option) + 1]).is_file() for option in ("--sky", "--mask"))
+    assert settings.sky.is_file() and settings.mask.is_file()
     (stored,) = service.queue.jobs.load()
     assert stored.files == service.queue.get(stored.user, stored.id).files
 
@@ -171,10 +170,10 @@ def test_a_download_of_the_face_models_blocks_no_preview_and_its_failure_is_repo
 
 
 def test_results_have_no_location_and_images_are_not_resumed(client, video, children):
-    _, words = finished(client, children, source=video)
-    assert {"--strip-location", "--resume"} <= set(words)
-    _, words = finished(client, children, source=image(client, "photo.png"))
-    assert "--strip-location" in words and "--resume" not in words
+    _, settings = finished(client, children, source=video)
+    assert settings.strip_location and settings.resume
+    _, settings = finished(client, children, source=image(client, "photo.png"))
+    assert settings.strip_location and not settings.resume
 
 
 def test_scripts_have_their_type_whatever_the_system_says(service, monkeypatch):

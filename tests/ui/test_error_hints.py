@@ -55,5 +55,5 @@ def test_an_offer_gives_a_job_that_goes_well(service: UiService, clip: Path, chi
     assert (shown["error"], shown["offers"][0]["settings"]) == ("damaged", {"duration": 0.2})
     again = service.queue.submit("me", source, Choices(on_error="skip"))
     children.wait_for(2)
-    assert children.begun[1][children.begun[1].index("--on-error") + 1] == "skip"
+    assert children.settings(1).on_error == "skip"
     assert "--on-error skip" in again.command

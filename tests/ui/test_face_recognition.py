@@ -24,7 +24,7 @@ from scenivid.progress import Meter
 from scenivid.styles.paths import models_dir
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.work.preview import render_preview
-from scenivid.ui.work.warm_up import warm_up
+from scenivid.ui.work.render import render_job, warm_up
 from scenivid.weights import wheel
 from scenivid.weights.extras import FACE_EMBEDDING
 from scenivid.weights.wheel import FACES
@@ -130,8 +130,8 @@ def list_routes(video, out, fields, client, service, children):
         warm_up(values | {"output": "warm-up.mp4"}, Meter(lambda state: None))
 
     def job():
-        words = start_child("jobs")
-        run(*words[:2], out / "job.mp4", *words[3:])
+        values = json.loads(start_child("jobs")[1]) | {"output": out / "job.mp4"}
+        render_job(values, Meter(lambda state: None))
 
     def forgetting(request):
         """Each route does its own survey."""

@@ -79,9 +79,7 @@ def test_keyframes_are_propagated_and_jobs_get_them_in_a_folder(
     job = client.post("/api/jobs", json=expected).json()
     assert job["command"].startswith("scenivid stylize in.mkv in-painted.mp4 --painted painted --strength 1 ")
     wait_until(lambda: client.get(f"/api/jobs/{job['id']}").json()["state"] == "done")
-    words = children.begun[1]
-    folder = Path(words[words.index("--painted") + 1])
-    assert sorted(path.name for path in folder.iterdir()) == ["in-0.100s-2.png", "in-0.100s.png"]
+    assert children.values[1]["pictures"] == values["pictures"]
     refused = client.delete(f"/api/uploads/{painted[0].removeprefix('upload:')}")
     assert refused.status_code == 422 and "used by a job" in refused.json()["error"]
     (kept,) = service.queue.jobs.load()

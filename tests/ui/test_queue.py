@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from fake_children import FakeChildren, make_service, wait_until
 
+from scenivid.engine import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.ui.choices import Choices
 from scenivid.ui.service import UiService
@@ -28,17 +29,16 @@ def _state(service: UiService, job: UiJob) -> str:
     return service.queue.get(job.user, job.id).state
 
 
-def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
+def test_a_job_is_a_run_that_can_be_resumed(
     service: UiService, source: SourceFile, children: FakeChildren
 ) -> None:
     job = service.queue.submit("me", source, Choices(strength=0.5))
     wait_until(lambda: _state(service, job) == "done")
     result = service.queue.jobs.folder(job) / "in-anime.mp4"
-    assert children.begun == [
-        ["stylize", str(source.path), str(result), "--style", "anime", "--strength", "0.5",
-         "--consistency", "0.7", "--inference-size", "auto", "--resume", "--strip-location",
-         "--progress", "json", "--json", "--device", "cpu"]
-    ]  # fmt: skip
+    assert [(values["source"], values["output"]) for values in children.values] == [
+        (str(source.path), str(result))
+    ]
+    assert children.settings() == StylizeSettings("anime", 0.5, resume=True, device="cpu")
     assert job.command == (
         f"scenivid stylize {source.path} in-anime.mp4"
         " --style anime --strength 0.5 --consistency 0.7 --inference-size auto"
@@ -65,7 +65,7 @@ def test_twenty_jobs_at_once_are_done_in_order_one_at_a_time(
     assert len({job.id for job in jobs}) == 20 and [job.number for job in jobs] == list(range(1, 21))
     children.go.set()
     wait_until(lambda: all(_state(service, job) == "done" for job in jobs))
-    assert [Path(begun[2]).parent.name for begun in children.begun] == [job.id for job in jobs]
+    assert [Path(values["output"]).parent.name for values in children.values] == [job.id for job in jobs]
 
 
 def test_users_take_turns_and_dont_see_each_other(
@@ -77,7 +77,7 @@ def test_users_take_turns_and_dont_see_each_other(
     late = service.queue.submit("other", source, Choices())
     children.go.set()
     wait_until(lambda: all(_state(service, job) == "done" for job in [*many, late]))
-    assert Path(children.begun[1][2]).parent.name == late.id
+    assert Path(children.values[1]["output"]).parent.name == late.id
     assert [job.id for job in service.queue.all("other")] == [late.id]
     for does in (service.queue.get, service.queue.cancel, service.queue.resume, service.queue.remove):
         with pytest.raises(InputError, match="no job"):
@@ -145,7 +145,11 @@ def test_running_jobs_are_resumed_by_the_next_server(
     after.queue.start()
     wait_until(lambda: all(_state(after, job) == "done" for job in jobs))
     after.queue.close()
-    assert [Path(begun[2]).parent.name for begun in children.begun] == [jobs[0].id, jobs[0].id, jobs[1].id]
+    assert [Path(values["output"]).parent.name for values in children.values] == [
+        jobs[0].id,
+        jobs[0].id,
+        jobs[1].id,
+    ]
 
 
 def test_a_job_whose_end_the_killed_server_didnt_see_is_done(

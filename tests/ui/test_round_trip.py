@@ -2,6 +2,7 @@
 
 import io
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
@@ -16,7 +17,7 @@ from scenivid.keyframes import prepare
 from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
 from scenivid.ui.choices import PROPAGATIONS, Choices
 from scenivid.ui.server import ServerSettings, build_app
-from scenivid.ui.work.propagation import engine_settings
+from scenivid.ui.work.propagation import copy_keyframes, engine_settings
 
 
 @pytest.fixture
@@ -103,13 +104,16 @@ def test_propagation_stays_within_the_trim_and_previews_use_the_last_one(
     assert calls == [(9, 5, [10], "cels"), (2, 12, [3, 10], "cels"), (2, 9, [3, 10], "cels")]
 
 
-def test_a_stored_job_binds_each_keyframe_to_its_time(client, service, video):
+def test_a_stored_job_binds_each_keyframe_to_its_time(client, service, video, tmp_path):
     painted = [upload(client, scene(1)) + time for time in ("@0", "@0.541", "")]
     client.post("jobs", json={"source": video, "painted": painted, "propagation": "flow"})
     (job,) = service.queue.jobs.load()
-    assert " ".join(Path(word).name for word in job.arguments(Path())[3:11]) == (
-        "--painted image.png@0 --painted image-2.png@0.541 --painted image-3.png --propagation flow"
-    )
+    images = copy_keyframes(job.pictures, job.choices, tmp_path)
+    assert [(image.path.name, image.time) for image in images] == [
+        ("image.png", 0),
+        ("image-2.png", Fraction("0.541")),
+        ("image-3.png", None),
+    ]
 
 
 def test_wrong_requests_say_what_is_expected(client, video):

@@ -15,7 +15,6 @@ from servers import h264_clip, wait_for
 from test_cast import client as client
 from test_cast import upload
 
-from scenivid.engine.shots.entries import read_entries
 from scenivid.errors import ConfigError
 from scenivid.options import LOOK_OPTIONS
 from scenivid.ui.choices import Choices
@@ -34,9 +33,7 @@ def render(client, source, wait=wait_until, **options):
     return client.get(address).json()
 
 
-def test_a_job_reads_its_shots_from_a_file_with_the_paths_of_their_uploads(
-    client, source, children, tmp_path
-):
+def test_a_job_gets_its_shots_with_the_paths_of_their_uploads(client, source, children, tmp_path):
     Image.new("L", (8, 8), 255).save(tmp_path / "matte.png")
     mask = upload(client, tmp_path / "matte.png")
     shots = [
@@ -44,11 +41,10 @@ def test_a_job_reads_its_shots_from_a_file_with_the_paths_of_their_uploads(
         {"at": 0.5, "cut": True, "like": None},
     ]
     job = render(client, source, shots=shots)
-    (arguments,) = children.begun
-    first, second = tomllib.loads(Path(arguments[arguments.index("--shots") + 1]).read_text())["shot"]
+    first, second = (entry.as_json() for entry in children.settings().shots)
     assert Path(first.pop("mask")).read_bytes() == (tmp_path / "matte.png").read_bytes()
-    assert first == {"at": "2f", "style": "ink", "line-width": 2}
-    assert second == {"at": 0.5, "cut": True, "like": "none"}
+    assert first == {"at": "2f", "style": "ink", "line_width": 2}
+    assert second == {"at": "0.500000", "cut": True, "like": None}
     assert "--shots shots.toml" in job["command"] and str(tmp_path) not in str(job)
     shown = client.post("/api/command", json={"source": source, "shots": shots}).json()["shots"]
     assert tomllib.loads(shown)["shot"][0]["mask"] == "matte.png"
@@ -65,8 +61,7 @@ def test_null_in_a_shot_is_refused_at_once_or_reaches_the_job_as_nothing(client,
             assert answer.status_code == 422 and answer.json()["error"].startswith("shots: entry 1"), name
     assert {"keep_face", "character", "mask", "like"} <= accepted
     render(client, source, shots=[{"at": 0} | dict.fromkeys(accepted)])
-    (arguments,) = children.begun
-    (entry,) = read_entries(arguments[arguments.index("--shots") + 1])
+    (entry,) = children.settings().shots
     assert entry.options == dict.fromkeys(accepted)
 
 
@@ -143,7 +138,7 @@ def test_only_a_result_with_the_same_options_for_the_whole_file_is_reused(client
     shots = [{"at": 0, "exposure": 1}]
     for options in {}, {"style": "ink"}, {"shots": shots, "start": 0.5}, {"shots": shots}, {}:
         render(client, source, **options)
-    assert ["--update" in arguments for arguments in children.begun] == [False, False, False, True, True]
+    assert [children.settings(index).update for index in range(5)] == [False, False, False, True, True]
 
 
 def test_the_next_server_does_not_take_the_copy_for_the_result(client, source, children, service, tmp_path):
@@ -175,4 +170,4 @@ def test_a_changed_shot_is_rendered_and_the_rest_is_copied_from_a_result_that_st
         assert np.array_equal(after[:6], before[:6]) and after[6:].mean() < before[6:].mean() - 10
         nobody = {"at": "8f", "faces": "anime", "keep_face": ["50%,50%"]}  # only the run can refuse it
         failed = render(client, source, wait_for, shots=[{"at": "2f"}, nobody])
-        assert failed["error"].startswith("shots.toml: entry 2 (at 8f)")
+        assert failed["error"].startswith("shots: entry 2 (at 8f)")

@@ -22,7 +22,7 @@ from scenivid.cli.parameters import NonEmptyPath
 from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
-from scenivid.errors import ConfigError
+from scenivid.engine.settings import require_drawn_faces
 from scenivid.options import PROPAGATIONS
 
 EXAMPLES = (
@@ -161,6 +161,5 @@ def _with_keyframes(
 def settings_from(options: dict[str, Any]) -> Any:
     """As `build_settings`, but refuse characters that wouldn't be drawn."""
     settings = build_settings(options)
-    if settings.character and settings.faces != "anime":
-        raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
+    require_drawn_faces(settings)
     return settings

@@ -1,8 +1,8 @@
-"""Child processes of the server: `python -m scenivid.ui.work.child LOCK COMMAND …`.
+"""Child processes of the server: `python -m scenivid.ui.work.child LOCK COMMAND JSON`.
 
-`stylize …` runs the command line unchanged, and the other commands are those of `tasks`. A child terminates
-as on SIGTERM when its stdin closes. That is how the server stops it, and how it notices that the server has
-died. A child first waits for LOCK, so that it never overlaps with the child of an earlier server.
+The commands are those of `tasks`. A child terminates as on SIGTERM when its stdin closes. That is how the
+server stops it, and how it notices that the server has died. A child first waits for LOCK, so that it never
+overlaps with the child of an earlier server.
 """
 
 from __future__ import annotations
@@ -164,21 +164,12 @@ def main(arguments: Sequence[str]) -> None:
 
 def run_command(lock: str | None, arguments: Sequence[str], interrupt: threading.Event) -> None:
     """Run a command in this process, which exits if it fails. `interrupt` is as in `tasks.run`."""
-    command, *rest = arguments
+    command, values = arguments
     with locks.hold(Path(lock), wait=True) if lock else contextlib.nullcontext():
-        if command == "stylize":
-            assert lock is not None
-            from scenivid.cli import main as scenivid
-            from scenivid.ui.work.latest_frame import writing_frames
+        from scenivid.ui.work import tasks
 
-            sys.argv = ["scenivid", command, *rest]
-            with writing_frames(Path(lock).parent):
-                scenivid()
-        else:
-            from scenivid.ui.work import tasks
-
-            with cancellable():
-                tasks.run(command, json.loads(rest[0]), interrupt)
+        with cancellable():
+            tasks.run(command, json.loads(values), interrupt)
 
 
 def detach_stdin() -> int:

@@ -16,10 +16,8 @@ from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
 from scenivid.renamed import rename_keys, without_removed_keys
 from scenivid.styles.paths import names_file
-from scenivid.ui.archive import unique_names
-from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
+from scenivid.ui.choices import FORMATS, Choices, Files, as_paths
 from scenivid.ui.error_hints import explain_error
-from scenivid.ui.shots import SHOTS_FILE
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import Storage, clean_name, is_id, read_object, strip_folders
 from scenivid.ui.work.latest_frame import latest_time
@@ -27,12 +25,12 @@ from scenivid.ui.work.latest_frame import latest_time
 JobState = Literal["queued", "running", "stopped", "failed", "done"]
 RECORD = "job.json"
 REPORT = "report.json"
-"""File with the final output of `stylize --json`."""
+"""File with the `Report` of the run, as JSON."""
 FLICKER = "flicker.json"
 REMOVED = "removed"
 """A marker file for a job that was removed recently, and can still be restored."""
 LOG = "log.jsonl"
-"""File with the output of `stylize --progress json`."""
+"""File with the events of the job's runs."""
 VERSION = 2
 """Version of `RECORD`; records without one have version 1."""
 _log = logging.getLogger(__name__)
@@ -40,7 +38,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class UiJob:
-    """One run of `scenivid stylize`, with its options and state. The fields are the keys of job.json."""
+    """One source to render, with its options and state. The fields are the keys of job.json."""
 
     id: str
     user: str
@@ -75,15 +73,18 @@ class UiJob:
     updates: bool = False
     """Whether its result begins as a copy of an earlier one, whose unchanged shots it keeps."""
 
-    def arguments(self, folder: Path) -> list[str]:
-        """Return the command-line arguments. Results are for sharing, so the GPS location is removed."""
-        painted = self._painted_values(folder / PAINTED)
-        return [
-            "stylize", str(self.source_path), str(folder / self.result),
-            *self.choices.arguments(self.still, painted, self.files, str(folder / SHOTS_FILE)),
-            *(["--update", "--overwrite"] if self.updates else []),
-            *([] if self.still else ["--resume"]), "--strip-location", "--progress", "json", "--json",
-        ]  # fmt: skip
+    def task_values(self, folder: Path, device: str) -> dict[str, Any]:
+        """What `render_job` needs."""
+        return {
+            "source": self.source_path,
+            "output": folder / self.result,
+            "still": self.still,
+            "choices": asdict(self.choices),
+            "pictures": self.pictures,
+            "files": self.files,
+            "updates": self.updates,
+            "device": device,
+        }
 
     @property
     def command(self) -> str:
@@ -95,16 +96,6 @@ class UiJob:
     def run_seconds(self) -> float:
         """The time of its last run, which unlike the report's includes the start of the process."""
         return self.finished - self.started if self.started and self.finished else 0.0
-
-    def _painted_values(self, folder: Path) -> list[str]:
-        """Return the folder of the keyframes' copies, or each file if any is bound to a time."""
-        times = self.choices.keyframe_times
-        if all(time is None for time in times):
-            return [str(folder)]
-        return [
-            str(folder / name) + ("" if time is None else f"@{format_value(float(time))}")
-            for name, time in zip(unique_names([path.name for path in self.pictures]), times, strict=True)
-        ]
 
 
 def result_name(source: SourceFile, choices: Choices) -> str:

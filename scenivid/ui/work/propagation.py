@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, DataError
@@ -24,6 +24,9 @@ from scenivid.progress import Meter, ProgressDisplay, ProgressState
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders
+
+if TYPE_CHECKING:
+    from scenivid.keyframes.files import PaintedImage
 
 PROPAGATION_OPTIONS = ("inference_size", "propagation", "start", "duration", "tone_map", "order")
 """The options that a propagation uses, besides `painted`."""
@@ -42,13 +45,11 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     """
     started = time.monotonic()
     from scenivid.keyframes import prepare  # only the child process needs it
-    from scenivid.keyframes.files import PaintedImage
 
     folder, source = Path(values["folder"]), Path(values["source"])
     choices = Choices(**values["choices"])
     private_folders = folder / PAINTED, source.parent
-    copies = copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
-    images = [PaintedImage(*pair) for pair in zip(copies, choices.keyframe_times, strict=True)]
+    images = copy_keyframes(values["pictures"], choices, folder)
     settings = choices.job_settings(values["device"], source=source)
 
     def show_without_estimate(state: ProgressState) -> None:
@@ -83,14 +84,22 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     propagate(settings, images, meter.show)
 
 
-def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> list[Path]:
-    """Copy keyframes into one folder, and return the copies; without any, the folder is not created."""
-    copies = [folder / name for name in unique_names([path.name for path in keyframes])]
-    for copy, path in zip(copies, keyframes, strict=True):
-        folder.mkdir(exist_ok=True)
+def copy_keyframes(files: Sequence[str], choices: Choices, folder: Path) -> list[PaintedImage]:
+    """Copy the uploads of `choices.painted` into a task's folder, and bind the copies to their times."""
+    from scenivid.keyframes.files import PaintedImage  # only the child process needs it
+
+    (folder / PAINTED).mkdir(exist_ok=True)
+    copies = [folder / PAINTED / name for name in unique_names([Path(file).name for file in files])]
+    for copy, file in zip(copies, files, strict=True):
         if not copy.exists():
-            shutil.copyfile(path, copy)
-    return copies
+            shutil.copyfile(file, copy)
+    if all(time is None for time in choices.keyframe_times):
+        copies.sort()  # as the equivalent command lists its folder
+    return [PaintedImage(*pair) for pair in zip(copies, choices.keyframe_times, strict=True)]
+
+
+def refuse_hidden_style(over: str) -> ConfigError:
+    return ConfigError(f"these keyframes have no transparency, so they would hide {over}: omit over")
 
 
 def propagation_file(source: Path, choices: Choices) -> Path:
@@ -157,9 +166,7 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
     if not (style.is_file() and cache_file.is_file()):
         raise ConfigError("these keyframes have not been propagated yet: call POST /api/painted first")
     if choices.over and not ((keyframes := read_keyframes(cache_file)) and keyframes.transparent):
-        raise ConfigError(
-            f"these keyframes have no transparency, so they would hide {choices.over}: omit over"
-        )
+        raise refuse_hidden_style(choices.over)
     return replace(settings, style=choices.over or str(style), carried=cache_file)
 
 

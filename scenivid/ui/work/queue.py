@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import logging
+import os
 import shutil
 import threading
 import time
@@ -13,15 +15,13 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, InputError, ScenividError, one_line
-from scenivid.machine import atomic
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
-from scenivid.ui.shots import SHOTS_FILE, format_shots
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import new_id, strip_folders
 from scenivid.ui.work.child import Child, ChildRunner, Spawn
 from scenivid.ui.work.jobs import LOG, REPORT, JobStore, UiJob, result_name, transition
-from scenivid.ui.work.propagation import copy_keyframes, read_propagation_time
+from scenivid.ui.work.propagation import read_propagation_time
 
 MAX_QUEUED = 200
 """Jobs that a user may have waiting."""
@@ -228,12 +228,8 @@ class Queue(ChildRunner):
                 self._changed.wait()
             return None
 
-    def _prepare(self, job: UiJob, folder: Path) -> UiJob:
-        """Put the files that a job's command line needs into its folder."""
-        copy_keyframes(job.pictures, folder / PAINTED)
-        if job.choices.shots:
-            files = {key: path.absolute() for key, path in job.files.items()}
-            atomic.write_file(folder / SHOTS_FILE, format_shots(job.choices.shots, files))
+    def _copy_reusable(self, job: UiJob) -> UiJob:
+        """Let a job begin with an earlier result, if that may have some of its shots."""
         if job.updates or not (earlier := self.find_reusable(job.user, job.source_path, job.choices)):
             return job
         with self._changed:  # first, so that the next server doesn't take the copy for the result
@@ -243,11 +239,11 @@ class Queue(ChildRunner):
 
     def _run(self, job: UiJob) -> None:
         folder = self.jobs.folder(job)
-        job = self._prepare(job, folder)
+        job = self._copy_reusable(job)
         with self._changed:
             if self._closing:
                 return
-            arguments = [*job.arguments(folder), "--device", self._device]
+            arguments = ["stylize", json.dumps(job.task_values(folder, self._device), default=os.fspath)]
             child = self._spawn(arguments, folder / REPORT, folder / LOG, folder / "run.lock")
             self._children[job.id] = child
             if job.id in self._stop_requested:

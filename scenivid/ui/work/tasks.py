@@ -1,8 +1,9 @@
-"""The short tasks that a child process runs for the web UI: previews, playable copies, metrics."""
+"""The tasks that a child process runs for the web UI: jobs, previews, playable copies, metrics."""
 
 from __future__ import annotations
 
 import json
+import logging
 import sys
 import threading
 from collections.abc import Callable, Mapping
@@ -15,13 +16,14 @@ from scenivid.errors import Cancelled, ScenividError, one_line
 from scenivid.exports.compare import compare
 from scenivid.exports.export import Export, write_export
 from scenivid.machine import atomic
+from scenivid.machine.lazy import explain_import_error
 from scenivid.progress import Meter, ProgressState
 from scenivid.ui.choices import exact_time
 from scenivid.ui.work.preview import render_preview
 from scenivid.ui.work.propagation import propagate_keyframes
+from scenivid.ui.work.render import render_job, warm_up
 from scenivid.ui.work.round_trip import locate_images, make_sheets
 from scenivid.ui.work.views import make_views
-from scenivid.ui.work.warm_up import warm_up
 
 LAYOUTS = ("wipe", "upright")
 """The API's names for `scenivid compare --wipe` and its vertical form, which also name the videos."""
@@ -32,6 +34,16 @@ _stderr_lock = threading.Lock()
 
 class Interrupted(BaseException):
     """A task was stopped between two frames, which leaves its process fit for the next."""
+
+
+class _NoteSender(logging.Handler):
+    """Sends log messages as events, since the server takes any other line on stderr for an error."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        send_event("note", text=record.getMessage())
+
+
+_NOTE_SENDER = _NoteSender()
 
 
 def run(kind: str, values: Mapping[str, Any], interrupt: threading.Event) -> None:
@@ -46,6 +58,8 @@ def run(kind: str, values: Mapping[str, Any], interrupt: threading.Event) -> Non
             raise Interrupted
         send_event("progress", **state.as_json())
 
+    logging.getLogger("scenivid").setLevel(logging.INFO)
+    logging.getLogger("scenivid").addHandler(_NOTE_SENDER)
     try:
         _TASKS[kind](values, Meter(report))
     except Cancelled as stop:
@@ -53,7 +67,9 @@ def run(kind: str, values: Mapping[str, Any], interrupt: threading.Event) -> Non
     except Exception as exc:  # even a bug of ours is reported in one line
         if not isinstance(exc, ScenividError):
             sys.excepthook(type(exc), exc, exc.__traceback__)
-        send_event("error", text=one_line(exc))
+        send_event(
+            "error", text=one_line(explain_import_error(exc) if isinstance(exc, ModuleNotFoundError) else exc)
+        )
         sys.exit(1)
 
 
@@ -138,6 +154,7 @@ def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
 
 
 _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
+    "stylize": render_job,
     "moving": render_preview,
     "warm-up": warm_up,
     "learning": propagate_keyframes,
