@@ -24,8 +24,10 @@ from .engine.stream import StyledFrame as StyledFrame
 from .engine.stream import frames as frames
 from .errors import ArgumentTypeError as ArgumentTypeError
 from .errors import Cancelled as Cancelled
+from .errors import ChangedRunError as ChangedRunError
 from .errors import CheckpointError as CheckpointError
 from .errors import ConfigError as ConfigError
+from .errors import DamagedRunError as DamagedRunError
 from .errors import DataError as DataError
 from .errors import DependencyError as DependencyError
 from .errors import DivergedError as DivergedError

@@ -44,6 +44,14 @@ class ConfigError(ScenividError):
     """A recipe, an option or a combination of options is invalid."""
 
 
+class DamagedRunError(OutputError, CheckpointError):
+    """A stopped run can't continue, because a segment or its saved state is damaged."""
+
+
+class ChangedRunError(ConfigError):
+    """A stopped run can't continue, because its source, its settings or its models have changed."""
+
+
 class ArgumentTypeError(ConfigError, TypeError):
     """An argument of the Python API has the wrong type."""
 

@@ -18,8 +18,6 @@ from scenivid.batch.records import (
     FACES_FOLDER,
     RECORDS_FOLDER,
     JobRecord,
-    is_earlier_drawing,
-    keep_batch_style,
     output_digest,
     read_record,
     record_path,
@@ -33,6 +31,7 @@ from scenivid.engine.clip_supply import expected_frames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, split_file
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.resume.migration import is_earlier_drawing, keep_batch_style
 from scenivid.engine.resume.work_folder import has_stopped_run, interrupted_fingerprint, protect_stopped_run
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import resolve_times

@@ -3,37 +3,26 @@
 Each job has a small JSON file in the hidden folder `.scenivid` of the output folder. It is written before the
 job starts and again when the output has its final name. After a crash in between, the output can therefore be
 distinguished from a file that someone else has put there.
-
-The records of earlier releases are migrated when they are read, and their batch keeps its style.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
-import logging
 import os
-from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
-from functools import cache, partial
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from scenivid.engine.default_style import resolve_default, with_default
-from scenivid.engine.resume import migration
 from scenivid.engine.resume.fingerprint import Fingerprint, list_images, stat_digest
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.resume.migration import migrate_fingerprint
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
-from scenivid.styles.interface import Stylizer
 
 RECORDS_FOLDER = ".scenivid"
 FACES_FOLDER = "faces"
 """Within that, for the face embeddings of a running batch with one cast."""
 VERSION = 2
 """Version of the record format; a file without one has version 1."""
-_UNSTATED_DRAWING = 4
-"""The last `DRAWING_VERSION` that records didn't state."""
-_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -80,7 +69,7 @@ def read_record(path: Path, overwrite: bool = False) -> JobRecord:
             raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):
             if values[name] is not None:
-                values[name] = migration.migrate_fingerprint({"drawing": _UNSTATED_DRAWING, **values[name]})
+                values[name] = migrate_fingerprint(values[name])
         values["characters"] = tuple(values.get("characters", ()))
         return JobRecord(**values)
     except FileNotFoundError:
@@ -89,47 +78,6 @@ def read_record(path: Path, overwrite: bool = False) -> JobRecord:
         if overwrite:
             return JobRecord()
         raise OutputError(f"{path} is damaged: pass --overwrite to make its output again ({exc})") from exc
-
-
-def keep_batch_style(
-    jobs: Sequence[tuple[StylizeSettings, Fingerprint | None]], stylizer: Stylizer | None
-) -> list[StylizeSettings]:
-    """Give all jobs the default style and the model version with which their batch began.
-
-    Args:
-        jobs: each job's settings, and the fingerprint of the earlier work that it keeps, if any.
-    """
-    earlier = [previous for _, previous in jobs if previous]
-    first_default = next(filter(None, map(migration.former_default, earlier)), None)
-    model_version = cache(partial(migration.model_version_of, runs=earlier))
-    kept = []
-    former_styles = set()
-    for given, previous in jobs:
-        current = resolve_default(given, stylizer)
-        default = migration.former_default(previous) if previous else first_default
-        settings = with_default(given, default) if default else current
-        settings = replace(settings, style=model_version(settings.style))
-        if settings.style != current.style:
-            former_styles.add(settings.style)
-        kept.append(settings)
-    if former_styles:
-        _log.warning(
-            "this batch started with another style or model version, and continues with it (%s): "
-            "for the current one, pass --overwrite without --resume, or choose another folder",
-            ", ".join(sorted(former_styles)),
-        )
-    return kept
-
-
-def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: StylizeSettings) -> bool:
-    """Whether a finished output differs from `current` only in how its release defined the style."""
-    if "flats" not in migration.changed_features(done) or done.settings.get("style") != settings.style:
-        return False
-    unchanged = (name for name, value in settings.look.options.items() if getattr(settings, name) == value)
-    of_style = {"network", "grade", "textures", *unchanged}
-    updated = {name: value for name, value in current.settings.items() if name in of_style}
-    done = replace(done, settings={**done.settings, **updated})
-    return bool(current.flats) and not done.differences(current)
 
 
 def write_record(path: Path, record: JobRecord) -> None:

@@ -31,7 +31,7 @@ from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, resolve_times
 from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
-from scenivid.errors import RESTART_ADVICE, OutputError
+from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
@@ -338,4 +338,4 @@ def _read_plan(folder: Path) -> SplitPlan | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError) as exc:
-        raise OutputError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc
+        raise DamagedRunError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc

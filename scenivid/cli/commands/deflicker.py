@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +9,13 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli.command import Command
-from scenivid.cli.options import VIDEO_HEADINGS, progress_options, setting_option, shared_options
+from scenivid.cli.options import (
+    VIDEO_HEADINGS,
+    build_settings,
+    progress_options,
+    setting_option,
+    shared_options,
+)
 from scenivid.cli.parameters import FrameRate, NonEmptyPath
 from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
@@ -61,7 +66,6 @@ def command(
     output: Path | None,
     named_output: Path | None,
     finish: bool,
-    painted_fps: Fraction | None,
     unchecked: bool,
     workers: int | str,
     ray: str | None,
@@ -77,12 +81,9 @@ def command(
     If STYLIZED is the larger one, the result keeps its size.
     """
     stylized, output = stylized or source, _choose_output(stylized, output, named_output)
-    from scenivid.engine import StylizeSettings
     from scenivid.engine.prestylized.deflicker import deflicker_settings
 
-    settings = StylizeSettings(
-        **options, inference_size="auto" if finish else "full", painted_fps=painted_fps
-    )
+    settings = build_settings(options if finish else options | {"inference_size": "full"})
     settings = deflicker_settings(source, stylized, settings, checked=not unchecked)
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
 

@@ -116,20 +116,18 @@ def command(
 def _name_output(source: Path, settings: Any, is_painted: bool) -> tuple[Path, Any]:
     """Return the output, and the settings with its codec. A stopped run keeps the name that it has."""
     from scenivid.engine.alpha_format import keep_transparency
-    from scenivid.engine.resume.migration import FORMER_DEFAULTS
-    from scenivid.engine.resume.work_folder import interrupted_fingerprint
+    from scenivid.engine.resume.work_folder import find_stopped_output, interrupted_fingerprint
     from scenivid.video.container import is_pipe
     from scenivid.video.patterns import default_output
 
     if is_pipe(source):
         raise click.UsageError("OUTPUT is required when INPUT is a pipe: give a file name, or - for stdout")
-    styles = ["painted" if is_painted else settings.style]
-    if settings.look.is_default and not is_painted:
-        styles += FORMER_DEFAULTS
-    plain = [(default_output(source, style, settings.codec), settings) for style in styles]
-    current = keep_transparency(source, *plain[0], is_painted)
-    stopped = (named for named in (current, *plain) if settings.resume and interrupted_fingerprint(named[0]))
-    return next(stopped, current)
+    style = "painted" if is_painted else settings.style
+    current = keep_transparency(source, default_output(source, style, settings.codec), settings, is_painted)
+    may_differ = settings.resume and not interrupted_fingerprint(current[0])
+    if may_differ and (stopped := find_stopped_output(source, style, settings)):
+        return stopped, settings
+    return current
 
 
 def _with_keyframes(

@@ -18,7 +18,7 @@ from scenivid.engine.resume.migration import migrate_journal, migrate_states
 from scenivid.engine.resume.model_files import describe_model_changes
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import RESTART_ADVICE, ConfigError, OutputError
+from scenivid.errors import RESTART_ADVICE, ChangedRunError, ConfigError, DamagedRunError
 from scenivid.machine import atomic
 from scenivid.stages.shots import Cut, SegmentLengths, States
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
@@ -248,7 +248,7 @@ def load_journal(folder: Path) -> Journal | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as exc:
-        raise OutputError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc
+        raise DamagedRunError(f"{folder} is damaged: {RESTART_ADVICE} ({exc})") from exc
 
 
 def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
@@ -277,4 +277,4 @@ def list_changes(journal: Journal, fingerprint: Fingerprint) -> list[str]:
 
 
 def _cannot_resume(*reasons: str) -> ConfigError:
-    return ConfigError(f"this can't be resumed: {'; '.join(reasons)}; restore that, or {RESTART_ADVICE}")
+    return ChangedRunError(f"this can't be resumed: {'; '.join(reasons)}; restore that, or {RESTART_ADVICE}")

@@ -1,4 +1,4 @@
-"""Migrates what earlier releases stored for a run: its journal, its fingerprint and the state of its stages.
+"""Migrates what earlier releases stored for a run or a batch: journals, fingerprints and stages' states.
 
 A stopped run continues with the look in which it began. Old drawing code isn't kept, so if a feature of that
 run is drawn differently now, `find_outdated_feature` names it, and the run begins again.
@@ -10,15 +10,17 @@ the transitions of `ShotTracker`, the previous source frame of textures and of i
 
 from __future__ import annotations
 
+import logging
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, replace
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from scenivid.engine.default_style import with_default
+from scenivid.engine.default_style import resolve_default, with_default
 from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.engine.style_source import KeyframeSource, find_style_source
@@ -32,8 +34,8 @@ from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
 from scenivid.video.image_order import DEFAULT_READING, UNSIGNED
 from scenivid.video.open import probe
 
-FORMER_DEFAULTS = (SCENE_STYLE, PLAIN_STYLE)
-"""The styles after which earlier releases named the output of a run without a style."""
+_UNSTATED_DRAWING = 4
+"""The last `DRAWING_VERSION` that the records of batches didn't state."""
 _UNCHANGED_SINCE = {"flats": 14, "faces": 15, "only": 7, "onnx": 6, "sky": 13, "textures": 3}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
@@ -63,6 +65,7 @@ _LEARNED_KEYFRAMES = re.compile(r"[0-9a-f]{16,}\.safetensors")
 """The style of a `--painted` run in the releases that trained a network on the keyframes."""
 _STAGE_NAMES = {"flow": "analyse", "translate": "stylize", "steady": "deflicker", "between": "interpolate"}
 """The names under which earlier releases stored the states of stages, and today's."""
+_log = logging.getLogger(__name__)
 
 
 def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -85,7 +88,7 @@ def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
 
 def migrate_fingerprint(values: Mapping[str, Any]) -> Fingerprint:
     """Convert the stored fields of a fingerprint, so that only what changes the result is a difference."""
-    stored = Fingerprint(**values)
+    stored = Fingerprint(**{"drawing": _UNSTATED_DRAWING, **values})
     settings = rename_keys(stored.settings)
     equivalents = dict(stored.equivalents)
     if settings.get("network") in _CORRECTED_DIGESTS:
@@ -132,6 +135,53 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
         settings = replace(settings, quality="best")
     settings = _adopt_index(previous, settings)
     return replace(settings, style=model_version_of(settings.style, [previous]))
+
+
+def list_output_styles(style: str, settings: StylizeSettings) -> tuple[str, ...]:
+    """The styles after which any release has named an output that is named after `style` today."""
+    is_default = settings.look.is_default and style == settings.style
+    return (style, SCENE_STYLE, PLAIN_STYLE) if is_default else (style,)
+
+
+def keep_batch_style(
+    jobs: Sequence[tuple[StylizeSettings, Fingerprint | None]], stylizer: Stylizer | None
+) -> list[StylizeSettings]:
+    """Give all jobs the default style and the model version with which their batch began.
+
+    Args:
+        jobs: each job's settings, and the fingerprint of the earlier work that it keeps, if any.
+    """
+    earlier = [previous for _, previous in jobs if previous]
+    first_default = next(filter(None, map(former_default, earlier)), None)
+    model_version = cache(partial(model_version_of, runs=earlier))
+    kept = []
+    former_styles = set()
+    for given, previous in jobs:
+        current = resolve_default(given, stylizer)
+        default = former_default(previous) if previous else first_default
+        settings = with_default(given, default) if default else current
+        settings = replace(settings, style=model_version(settings.style))
+        if settings.style != current.style:
+            former_styles.add(settings.style)
+        kept.append(settings)
+    if former_styles:
+        _log.warning(
+            "this batch started with another style or model version, and continues with it (%s): "
+            "for the current one, pass --overwrite without --resume, or choose another folder",
+            ", ".join(sorted(former_styles)),
+        )
+    return kept
+
+
+def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: StylizeSettings) -> bool:
+    """Whether a finished output differs from `current` only in how its release defined the style."""
+    if "flats" not in changed_features(done) or done.settings.get("style") != settings.style:
+        return False
+    unchanged = (name for name, value in settings.look.options.items() if getattr(settings, name) == value)
+    of_style = {"network", "grade", "textures", *unchanged}
+    updated = {name: value for name, value in current.settings.items() if name in of_style}
+    done = replace(done, settings={**done.settings, **updated})
+    return bool(current.flats) and not done.differences(current)
 
 
 def former_default(previous: Fingerprint) -> str | None:

@@ -22,7 +22,7 @@ import numpy as np
 from safetensors import SafetensorError, safe_open
 from safetensors.numpy import save_file
 
-from scenivid.errors import RESTART_ADVICE, CheckpointError
+from scenivid.errors import RESTART_ADVICE, DamagedRunError
 from scenivid.machine.lazy import torch
 
 _HEADER_KEY = "structure"
@@ -99,7 +99,7 @@ def load_states(path: Path) -> Any:
         with safe_open(path, "pt" if '"tensor"' in structure else "np") as file:
             return _unpack(json.loads(structure), {name: file.get_tensor(name) for name in file.keys()})  # noqa: SIM118
     except (OSError, SafetensorError, ValueError, KeyError, TypeError, AttributeError, ImportError) as exc:
-        raise CheckpointError(f"{path} is damaged: {RESTART_ADVICE} ({exc})") from exc
+        raise DamagedRunError(f"{path} is damaged: {RESTART_ADVICE} ({exc})") from exc
 
 
 def _pack(value: Any, tensors: dict[str, Any]) -> Any:

@@ -23,25 +23,26 @@ from typing import TypeVar
 from scenivid.engine.default_style import resolve_default
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import JOURNAL_FILE, Journal, list_changes, load_journal, read_journal
-from scenivid.engine.resume.migration import adopt_settings, find_outdated_feature
+from scenivid.engine.resume.migration import adopt_settings, find_outdated_feature, list_output_styles
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import (
     KEPT_ADVICE,
-    RESTART_ADVICE,
     Cancelled,
+    ChangedRunError,
     ConfigError,
+    DamagedRunError,
     OutputError,
-    ScenividError,
     count_noun,
 )
 from scenivid.machine import atomic, locks
 from scenivid.styles.interface import Stylizer
-from scenivid.video.patterns import is_numbered
+from scenivid.video.patterns import default_output, is_numbered
 
 SCAN_FOLDER = "look"
 """Subfolder of the work folder that a worker pool uses while it scans the video for cuts."""
 _BRIEF_S = 60
 """Seconds of rendering below which a stopped run was a mere trial, which another command may replace."""
+_CANNOT_CONTINUE = ChangedRunError, DamagedRunError
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
@@ -65,8 +66,8 @@ def render_in_work_folder(
             if not resume and _has_work(journal.folder):
                 may_begin_again = _may_replace(target, overwrite)
             return render(journal)
-    except ScenividError as error:
-        if not may_begin_again or RESTART_ADVICE not in str(error):
+    except _CANNOT_CONTINUE:
+        if not may_begin_again:
             raise
         _log.info("The stopped run of %s can't continue, so it begins again", target.name)
     with open_journal(target, fingerprint, resume, overwrite, stylizer, begin_again=True) as journal:
@@ -116,7 +117,7 @@ def open_journal(
         try:
             yield journal
         except BaseException as error:
-            is_kept = clean_up() and RESTART_ADVICE not in str(error)
+            is_kept = clean_up() and not isinstance(error, _CANNOT_CONTINUE)
             if is_kept or isinstance(error, KeyboardInterrupt | Cancelled):
                 error.add_note(describe_kept_frames(count_finished_frames(target) if is_kept else 0))
             raise
@@ -153,6 +154,12 @@ def settings_for_resume(
     if previous is not None:
         settings = adopt_settings(previous, settings)
     return resolve_default(settings, stylizer)
+
+
+def find_stopped_output(source: Path, style: str, settings: StylizeSettings) -> Path | None:
+    """The output of a stopped run that was given no name for it, and so got one with `style`."""
+    outputs = (default_output(source, name, settings.codec) for name in list_output_styles(style, settings))
+    return next(filter(interrupted_fingerprint, outputs), None)
 
 
 def work_folder(output: Path) -> Path:

@@ -21,7 +21,7 @@ from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
-from scenivid.errors import RESTART_ADVICE, OutputError
+from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
 from scenivid.machine.arguments import convert_path_fields
 
@@ -167,4 +167,4 @@ def _paths(folder: Path, segment: Segment) -> tuple[Path, Path]:
 
 
 def _damage_error(folder: Path, reason: object) -> OutputError:
-    return OutputError(f"the unfinished output in {folder} is damaged ({reason}): {RESTART_ADVICE}")
+    return DamagedRunError(f"the unfinished output in {folder} is damaged ({reason}): {RESTART_ADVICE}")
