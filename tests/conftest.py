@@ -138,7 +138,7 @@ def _reuse_memory() -> Iterator[None]:
 
 @pytest.fixture(scope="module", autouse=True)
 def _share_networks(request: pytest.FixtureRequest) -> Iterator[None]:
-    """The tests of the models themselves compile their own networks."""
+    """The tests of the models themselves compile and run their own networks."""
     with nullcontext() if request.path.parent.name in ("styles", "perception") else share_networks():
         yield
 

@@ -1,11 +1,19 @@
-"""Keeps compiled networks between the runs of a process. On small clips, compiling is the larger cost."""
+"""Keeps compiled networks and their results between the runs of a process.
+
+On small clips, compiling a style costs more than running it. The networks of perception cost the same at any
+size, and they see the same images again and again, since shots are stills and runs are compared.
+"""
 
 import hashlib
 import pickle
+import weakref
 from contextlib import contextmanager
+from copy import deepcopy
 from functools import lru_cache
 from unittest.mock import patch
 
+from scenivid.perception.people import PeopleModels
+from scenivid.perception.scene_graph import SceneRequest
 from scenivid.perception.segmenter import Segmenter
 from scenivid.styles.openvino_stylizer import OpenVinoStylizer
 from scenivid.styles.pyramid.params import PyramidParams
@@ -13,15 +21,42 @@ from scenivid.styles.pyramid.params import PyramidParams
 _MAX_STYLES = 32
 _MAX_SEGMENTERS = 12
 """Each takes about 50 MB."""
+_MAX_RESULTS = 400
+"""Of each kind of network. The largest take about 1 MB."""
+
+
+def remember(method, identify):
+    """Wrap a method that runs a network on its last argument, so that it sees each image once.
+
+    `identify` returns what else the result depends on, given the other arguments.
+    """
+    slot = lru_cache(_MAX_RESULTS)(lambda *key: [])
+
+    def call(*arguments):
+        *others, image = arguments
+        result = slot(identify(*others), image.shape, image.dtype, hashlib.sha1(image.tobytes()).digest())
+        if not result:
+            result.append(method(*arguments))
+        return deepcopy(result[0])
+
+    return call
+
+
 _compile_segmenter = lru_cache(_MAX_SEGMENTERS)(Segmenter._compile)
+_segment = remember(Segmenter.predict, weakref.ref)
+_classify_scene = remember(SceneRequest.__call__, weakref.ref)
+_run_people_model = remember(PeopleModels._run, lambda models, name: models.files[name])
 
 
 @contextmanager
 def share_networks():
-    """In this block, a style or a segmenter is compiled once for each size."""
+    """In this block, a style or a segmenter is compiled once for each size, and perception is remembered."""
     with (
         patch.object(OpenVinoStylizer, "compile", _compile_style),
         patch.object(Segmenter, "_compile", _compile_segmenter),
+        patch.object(Segmenter, "predict", _segment),
+        patch.object(SceneRequest, "__call__", _classify_scene),
+        patch.object(PeopleModels, "_run", _run_people_model),
     ):
         yield
 

@@ -3,13 +3,11 @@
 As a script, it answers each line of JSON on stdin, the arguments of `run`, with a line of its result.
 """
 
-import hashlib
 import io
 import json
 import sys
 import traceback
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
-from copy import deepcopy
 from importlib.util import find_spec
 from pathlib import Path
 from pkgutil import resolve_name
@@ -22,7 +20,6 @@ from shared_networks import share_networks
 import scenivid
 from scenivid.cli import main
 from scenivid.engine.resume.journal import Journal
-from scenivid.machine.lazy import torch
 from scenivid.options import OPTIONS
 from scenivid.pixels import convert_depth
 from scenivid.stages.frame import Frame
@@ -63,12 +60,6 @@ _FINDS = {
 """For the steps that count only if they find something, whether a call has."""
 _FIRST_SHOT_S = 0.05
 """The first frame of a run counts as a cut too. No run starts later than this."""
-_NETWORKS = {
-    "perception.people.PeopleModels._run": lambda models, name: name,
-    "perception.segmenter.Segmenter.predict": lambda segmenter: segmenter,
-    "perception.scene_loader._LazyScene.__call__": lambda model: torch.cuda.is_available(),
-}
-"""The methods that run a network on an image, each with what else its result depends on."""
 _SEGMENT_FRAMES = 4
 """A resumed run continues within its second shot."""
 
@@ -88,29 +79,6 @@ def run(entry, source, output, options):
         except Exception:
             error = traceback.format_exc()
     return error, sorted(steps)
-
-
-@contextmanager
-def remember_inference():
-    """In this block, a network of perception sees each image once. Most runs have the same frames."""
-
-    def remember(method, identify):
-        results = {}
-
-        def call(*args):
-            *others, image = args
-            key = identify(*others), image.shape, hashlib.sha1(image.tobytes()).digest()
-            if key not in results:
-                results[key] = method(*args)
-            return deepcopy(results[key])
-
-        return call
-
-    with ExitStack() as stack:
-        for name, identify in _NETWORKS.items():
-            target = f"scenivid.{name}"
-            stack.enter_context(patch(target, remember(resolve_name(target), identify)))
-        yield
 
 
 @contextmanager
@@ -214,7 +182,7 @@ ENTRY_POINTS = {
 
 if __name__ == "__main__":
     assert find_spec("torch") is None
-    with share_networks(), remember_inference():
+    with share_networks():
         for line in sys.stdin:
             sys.stdout.write(json.dumps(run(*json.loads(line))) + "\n")
             sys.stdout.flush()

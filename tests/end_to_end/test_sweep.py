@@ -7,14 +7,16 @@ import av
 import numpy as np
 import pytest
 from combinations import check_frames
-from entry_points import remember_inference, run
+from entry_points import run
 from footage import demo_frames, paint, read_frames, write_captioned_inputs
 from PIL import Image
+from shared_networks import remember
 from simulated_cuda import SimulatedCuda
 from sweep import BACKENDS, NEEDS, VALUES, default_steps, derive_values, list_values, plan_runs
 
 from scenivid.machine.lazy import torch
 from scenivid.options import Option
+from scenivid.perception.scene_loader import _LazyScene
 from scenivid.weights.wheel import FACES
 
 _WARM_LUT = "LUT_3D_SIZE 2\n" + "".join(
@@ -49,7 +51,9 @@ def files(sources, tmp_path_factory):
 
 @pytest.fixture(scope="module", autouse=True)
 def _shorten_networks():
-    with pytest.MonkeyPatch.context() as patch, remember_inference():
+    with pytest.MonkeyPatch.context() as patch:
+        scene_model = remember(_LazyScene.__call__, lambda model: torch.cuda.is_available())
+        patch.setattr(_LazyScene, "__call__", scene_model)  # each run on CUDA would load and simulate its own
         patch.setenv("HF_HUB_OFFLINE", "1")
         patch.setattr("scenivid.motion.raft._UPDATES", 1)  # further updates repeat the same operations
         yield
