@@ -5,7 +5,9 @@
 
 The client reads OPENAI_API_KEY, and OPENAI_BASE_URL for another provider or a local server. The endpoint sees
 the frames on the sheets. Its answers are kept in out-sheets/, so a repeated run doesn't request them again.
-Each sheet is one request, which may cost money, so the script asks first.
+Each sheet is one request, which may cost money, so the script asks first. It requests an opaque background,
+and doesn't retry a failed request. The model must return its images as `b64_json`. --model has no default,
+because providers retire their models.
 """
 
 from __future__ import annotations

@@ -161,9 +161,7 @@ def render(page: str, results: Results) -> str:
     results = completed(results)
     texts = dict.fromkeys([*SECTION_FRAMES, CUTS, REELS, "conditions", "headline"], UNMEASURED)
     for name, one in results.items():
-        texts[name] = section_table(
-            name, one.figures if name == CUTS else _without_comparisons(one.figures), _name_versions([one])
-        )
+        texts[name] = section_table(name, _without_comparisons(one.figures), _name_versions([one]))
     if results:
         texts["conditions"] = _conditions(results)
     if ALL_CLIPS in results and REELS in results:
