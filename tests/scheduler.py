@@ -12,8 +12,14 @@ LONGEST = [
     "keyframes",
     "training",
     "web",
+    "engine",
+    "shots",
+    "batch",
+    "learn",
     "styles",
     "cli",
+    "weights",
+    "cluster",
 ]
 """These folders start first, so that no core is idle at the end."""
 
