@@ -1,6 +1,6 @@
 # Two commands: `make demo` installs little and shows a result, `make test` installs the rest and passes the tests.
 PYTHON ?= python3
-EXTRAS ?= train,eval,onnx,dev,docs
+EXTRAS ?= train,eval,onnx,objects,dev,docs
 VENV := .venv
 BIN := $(VENV)/bin
 BASE := $(VENV)/.base

@@ -29,6 +29,7 @@ LEVEL = {
     "keyframe_rendering": 4.5,
     "stages": 5,
     "engine": 6,
+    "objects": 6,
     "similarity": 7,
     "exports": 7,
     "style_tools": 7,

@@ -80,7 +80,7 @@ class CharacterChoices:
         """The form that `parse` reads."""
         chosen = {key: value for key, value in vars(self).items() if value is not None}
         return ",".join(
-            f"{key}={one if isinstance(one, str) else _format_colour(one)}" for key, one in chosen.items()
+            f"{key}={one if isinstance(one, str) else format_colour(one)}" for key, one in chosen.items()
         )
 
     def __or__(self, other: CharacterChoices) -> CharacterChoices:
@@ -95,7 +95,7 @@ def _parse_value(key: str, text: str) -> str | Rgb:
         return text
     if key == "hair":
         text = _HAIR_COLOURS.get(" ".join(text.replace("-", " ").split()), text)
-    return _parse_colour(key, text)
+    return parse_colour(key, text)
 
 
 def _parse_name(key: str, text: str) -> str:
@@ -105,7 +105,7 @@ def _parse_name(key: str, text: str) -> str:
     return name
 
 
-def _parse_colour(key: str, text: str) -> Rgb:
+def parse_colour(key: str, text: str) -> Rgb:
     from PIL import ImageColor
 
     code = re.fullmatch("#?([0-9a-f]{3}|[0-9a-f]{6})", text)
@@ -119,5 +119,5 @@ def _parse_colour(key: str, text: str) -> Rgb:
     return red / 255, green / 255, blue / 255
 
 
-def _format_colour(rgb: Rgb) -> str:
+def format_colour(rgb: Rgb) -> str:
     return "#" + bytes(round(255 * min(max(channel, 0), 1)) for channel in rgb).hex().upper()

@@ -1,4 +1,4 @@
-"""Keeps compiled models, kernels and lists of cuts on disk.
+"""Keeps compiled models, kernels, lists of cuts and mattes on disk.
 
 An entry that is damaged, unreadable or can't be written counts as missing, which costs only time.
 """
@@ -21,6 +21,8 @@ _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
 _MAX_CUT_BYTES = 128 << 10
 """The same for cuts: a few thousand lists, so that trimming the folder stays quick."""
+_MAX_MATTE_BYTES = 1 << 30
+"""The same for mattes: a few hours of video."""
 _LARGE_FILE_BYTES = 32 << 20
 """Hashing a smaller file takes no noticeable time."""
 _CHECKSUM_BYTES = 4
@@ -85,6 +87,11 @@ def kernel_cache() -> CompiledCache:
 def cut_cache() -> CompiledCache:
     """The cache of the sources' cuts."""
     return CompiledCache(_user_folders("cuts"), _MAX_CUT_BYTES)
+
+
+def matte_cache() -> CompiledCache:
+    """The cache of the mattes of `--object`."""
+    return CompiledCache(_user_folders("mattes"), _MAX_MATTE_BYTES)
 
 
 def entry_name(*inputs: object) -> str:

@@ -92,6 +92,15 @@ MASK2FORMER = PublishedWeights(
     about="Mask2Former, Swin-B on ADE20K: segmentation for pair selection, as in the paper",
     parts=("config.json", "preprocessor_config.json", "model.safetensors|pytorch_model.bin"),
 )
+SAM = PublishedWeights(
+    "sam",
+    "https://huggingface.co/facebook/sam2.1-hiera-tiny/resolve/main/model.safetensors",
+    "sam2.1-hiera-tiny.safetensors",
+    "48c14467e5cf9e51870511feb72c89688e82dd74523142c0538b663e193ac2a7",
+    licence="Apache-2.0 (Meta)",
+    commercial=True,
+    about="SAM 2.1 tiny: selects and follows the things of --object",
+)
 _SCENIMEFY = "https://github.com/Yuxinn-J/Scenimefy/releases/download/"
 STYLEGAN2_LHQ = PublishedWeights(
     "stylegan2-lhq",
@@ -119,7 +128,7 @@ SHINKAI = PublishedWeights(
 )
 CATALOGUE = (
     *(RAFT_LARGE, RAFT_SMALL, CLIP, CLIP_OPENAI, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO),
-    *(DEEPLAB, MASK2FORMER, YUNET, FACE_LANDMARKER, *FACE_EMBEDDING),
+    *(DEEPLAB, MASK2FORMER, SAM, YUNET, FACE_LANDMARKER, *FACE_EMBEDDING),
     *(STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
 )
 GROUPS = {

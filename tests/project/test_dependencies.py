@@ -18,7 +18,8 @@ from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
 ROOMS = {"train": ("training", "similarity"), "eval": ("evaluation", "similarity"), "onnx": ("styles",),
-         "torch": ("",), "pairs": ("training",), "cluster": ("cluster",)}  # fmt: skip
+         "torch": ("",), "pairs": ("training",), "cluster": ("cluster",),
+         "objects": ("objects",)}  # fmt: skip
 """The rooms of the package whose code may use an extra."""
 TOOLS = {"ruff", "mypy", "setuptools", "httpx2", "pytest-xdist"}
 """Commands, plug-ins, and what others import."""

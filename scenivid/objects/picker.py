@@ -1,0 +1,85 @@
+"""The matte of a selection in the frame in which it was made."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Sequence
+
+import numpy as np
+
+from scenivid.errors import ConfigError
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.objects import sam
+from scenivid.objects.carry import fit_matte, read_logits
+from scenivid.objects.sam import Features, Guess, Image
+from scenivid.objects.selection import Point, Selection
+from scenivid.objects.source import ObjectSource
+
+_SMALLER = 0.8
+"""The largest share of the whole that a part can have."""
+_LEAST_PIXELS = 12
+"""Of a matte that isn't empty."""
+
+
+class ObjectPicker:
+    """Answers clicks on one source. Further clicks in the same frame are quick. It is thread-safe."""
+
+    def __init__(self, source: ObjectSource, device: str = "cpu") -> None:
+        self.source, self.device = source, device
+        self._lock = threading.RLock()
+        self._last: tuple[int, Image, Features] | None = None
+
+    def matte(self, selection: Selection) -> Grey:
+        """The opacity of the thing in 0..255, at `source.size`. Tracking begins with exactly this matte.
+
+        Raises:
+            ConfigError: the time is beyond the end, or nothing is selected.
+            DependencyError, CheckpointError: as `load_sam`.
+        """
+        image, features = self.encode(self.source.frame_at(selection.time_s))
+        adding = [point for point in selection.points if point.adds]
+        prompts: list[Sequence[Point]] = [selection.points]
+        if selection.extent == "part" and selection.box is None:  # together, they would select the whole
+            prompts = [[point, *(one for one in selection.points if not one.adds)] for point in adding]
+        logits = np.maximum.reduce([self._answer(features, points, selection) for points in prompts])
+        matte = fit_matte(read_logits(logits, self.source.size), image)
+        if np.count_nonzero(matte > 127) < _LEAST_PIXELS:
+            raise ConfigError("nothing is selected there: move the points, or draw a box around the thing")
+        return matte
+
+    def encode(self, frame: int, image: Image | None = None) -> tuple[Image, Features]:
+        """A frame with its features, which are kept until another is asked for. `image` saves reading it."""
+        with self._lock:
+            if self._last is None or self._last[0] != frame:
+                model = sam.load_sam(self.device)
+                image = self.source.read(range(frame, frame + 1))[0] if image is None else image
+                self._last = frame, image, model.encode(image)
+            return self._last[1:]
+
+    def _answer(self, features: Features, points: Sequence[Point], selection: Selection) -> Plane:
+        """Choose among the readings that contradict the fewest points."""
+        *guesses, single = sam.load_sam(self.device).propose(features, points, selection.box)
+        if len(points) > 1 or selection.box:
+            guesses.append(single)
+        fewest = min(_count_errors(guess, points) for guess in guesses)
+        guesses = [guess for guess in guesses if _count_errors(guess, points) == fewest]
+        whole = max(guesses, key=_measure_area)
+        if selection.extent == "whole":
+            return whole.logits
+        if selection.extent == "part":
+            guesses = [
+                one for one in guesses if _measure_area(one) < _SMALLER * _measure_area(whole)
+            ] or guesses
+        return max(guesses, key=lambda guess: guess.score).logits
+
+
+def _measure_area(guess: Guess) -> int:
+    return int(np.count_nonzero(guess.logits > 0))
+
+
+def _count_errors(guess: Guess, points: Sequence[Point]) -> int:
+    def is_inside(point: Point) -> bool:
+        sides = zip((point.y, point.x), guess.logits.shape, strict=True)
+        return bool(guess.logits[tuple(min(int(place * side), side - 1) for place, side in sides)] > 0)
+
+    return sum(is_inside(point) != point.adds for point in points)
