@@ -1,8 +1,9 @@
-"""The Colab notebook's cells run in order on the CPU, with a tiny clip and a short training."""
+"""The Colab notebook's cells run in order on the CPU, with a tiny clip. test_readme.py runs its training."""
 
 import json
 import runpy
 import shlex
+import shutil
 import subprocess
 import tomllib
 from pathlib import Path
@@ -18,11 +19,6 @@ ROOT = Path(__file__).resolve().parents[2]
 NOTEBOOK = json.loads((ROOT / "examples/colab.ipynb").read_text(encoding="utf-8"))
 SETUP, *SHELL_CELLS = ("".join(cell["source"]) for cell in NOTEBOOK["cells"] if cell["cell_type"] == "code")
 FRAMES = 4
-SHORT_TRAINING = (
-    "finetune.run.steps=1", "finetune.gan.batch=2", "pairs.candidates=8", "pairs.batch=8",
-    "pairs.selection.calibration_pairs=8", "translator.pairs_first=1", "style.images=4", "style.heads=1",
-    "translator.run.steps=2", "translator.batch=1", "style.run.steps=1", "style.views=1", "style.batch=1",
-)  # fmt: skip
 
 
 def test_without_a_copy_of_the_project_it_says_what_to_do(tmp_path, monkeypatch):
@@ -37,9 +33,6 @@ def test_its_commands_run_on_the_cpu(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setattr("scenivid.machine.devices._may_have_cuda", lambda: False)
-    # The README's test covers the report of the same command.
-    monkeypatch.setattr("scenivid.training.chain.run.evaluate_chain", lambda *_: None)
-    monkeypatch.setattr("scenivid.training.chain.run.summarize", lambda *_: [])
     with ZipFile("scenivid.zip", "w") as archive:
         for name in "pyproject.toml", "examples/colab.ipynb", "examples/posters.py":
             archive.write(ROOT / name, f"my copy/{name}")
@@ -60,9 +53,11 @@ def test_its_commands_run_on_the_cpu(tmp_path, monkeypatch, capsys):
                 draw = runpy.run_path(script)["main"]
                 draw.__globals__["COUNT"] = 2
                 draw(Path(folder))
+            case ["!scenivid", "train", *_, "--out", folder]:
+                assert line[1:] in (ROOT / "README.md").read_text(encoding="utf-8").splitlines()
+                Path(folder).mkdir(parents=True)
+                shutil.copy(ROOT / "scenivid/weights/cel.safetensors", Path(folder, "quick.safetensors"))
             case ["!scenivid", command, *arguments]:
-                if command == "train":
-                    arguments += [f"--set={setting}" for setting in SHORT_TRAINING]
                 with pytest.raises(SystemExit) as stopped:
                     main([command, *arguments])
                 messages[command] = "".join(capsys.readouterr())
@@ -70,6 +65,7 @@ def test_its_commands_run_on_the_cpu(tmp_path, monkeypatch, capsys):
             case _:
                 pytest.fail(f"this test can't run {line}")
 
+    assert any(Path("posters").iterdir())
     assert "no GPU was found" in messages["doctor"]
     assert "E_warp" in messages["eval"]
     for name in "out.mp4", "styled/demo", "trained.mp4":
