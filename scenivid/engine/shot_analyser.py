@@ -30,17 +30,16 @@ class ShotAnalyser:
         plan = plan_on_host(request)
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
-        cuts = request.origin and SourceCuts.watch(
-            request.origin, request.settings.reading, request.settings.lut
-        )
+        settings, origin = request.settings, request.origin
+        cuts = origin and SourceCuts.watch(origin, settings.reading, settings.lut, request.cut_edits)
         self._shots = shots = ShotTracker(transitions=True, listed=cuts.begins_shot if cuts else None)
         backend = PlaneBackend(plan.format, shots)
-        models = face_models([], allow_face_models(request.settings)) if plan.effects.faces else None
+        models = face_models([], allow_face_models(settings)) if plan.effects.faces else None
         self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
         self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
-        self._sky = sky_layer(request.settings.effects, read_later_frames(request))
+        self._sky = sky_layer(settings.effects, read_later_frames(request))
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
         self._skips_effects = plan.schedule.kind != "interpolation"
         self._pixel_aspect = request.pixel_aspect

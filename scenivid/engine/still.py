@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
 from scenivid.machine.cores import use_threads
@@ -48,6 +49,7 @@ def stylize_frame(
         model_cache=cache or ModelCache(),
         pixel_aspect=pixel_aspect,
         origin=origin,
+        cut_edits=locate_edits(origin.info.path, settings) if origin else {},
         shot=shot or ShotState(),
         still=still,
     )

@@ -20,6 +20,7 @@ from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
+from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.shots.cuts import SourceCuts
@@ -115,8 +116,9 @@ def stylize_clips(
 
     `Request` describes the other arguments. The stages are built for the size and depth of the first clip.
     """
+    edits = locate_edits(origin.info.path, settings) if origin else {}
     if source := reader or origin:  # it is read before the stages are built
-        SourceCuts.watch(source, settings.reading, settings.lut)
+        SourceCuts.watch(source, settings.reading, settings.lut, edits)
     with closing(_as_generator(clips)) as rest:
         if (first := next(rest, None)) is None:
             raise InputError("the source has no frames")
@@ -132,7 +134,7 @@ def stylize_clips(
         )
         own_flicker = reader is not None and has_own_flicker(settings, reader.info.path)
         request = replace(request, pixel_aspect=pixel_aspect, origin=origin, own_flicker=own_flicker)
-        chain = build(replace(request, shot=shot or ShotState()))
+        chain = build(replace(request, shot=shot or ShotState(), cut_edits=edits))
         batches = _batch_clips(clips, chain.batch)
         with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
             for batch in results:

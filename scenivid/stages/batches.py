@@ -12,7 +12,6 @@ from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.imaging.fields import resize_to
-from scenivid.imaging.reduced_rgb import resize_planes
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
@@ -22,8 +21,7 @@ from scenivid.motion.handover import Handover
 from scenivid.motion.warp import resize_flow
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
-from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, thumbnail
-from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.bars import Letterboxed
 from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.overlays.tracking import Overlays
@@ -138,11 +136,8 @@ def group_frames(
     """
     pending = _BatchBuilder(first)
     for clip in map(_as_rgb, clips):
-        thumbnail_size = working_size(clip.array.shape[2], clip.array.shape[3], THUMBNAIL_SIDE)
         for index in range(len(clip)):
-            frame = clip.part(index, index + 1)
-            small = thumbnail(resize_planes(frame.array[0], thumbnail_size))  # as the plane backend does
-            status = shots.observe(small, clip_luma(frame), frame.pts[0])
+            status = shots.observe(clip.part(index, index + 1))
             if status.segment.begins and pending.cuts:
                 yield pending.take()
             pending.add(clip, index, status)

@@ -19,16 +19,15 @@ from scenivid.imaging.resampling import AREA_FACTOR, resize
 from scenivid.imaging.trees import Tree, leaves, with_leaves
 from scenivid.machine.cores import available_cores
 from scenivid.machine.lazy import torch
-from scenivid.motion.consistency import estimate_motion, working_size
+from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.motion.sampler import FlowSampler
 from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
-from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
 from scenivid.stages.backend import Warp
-from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.planes import PlaneDeflicker
 from scenivid.stages.finish.planes import Ink, finish_plane, write_plane
 from scenivid.stages.formats import FrameFormat, convert_format, convert_layout, with_pixels
@@ -66,9 +65,7 @@ class PlaneBackend:
 
     def mark_shot(self, part: Frame) -> Frame:
         """Find the scene cuts and black bars of consecutive prepared frames."""
-        assert part.planes is not None
-        thumbnail = _cut_thumbnail(part.planes, self.format.matrix)
-        status = self.shots.observe(thumbnail, clip_luma(part.source), part.source.pts[0], part.segment.mark)
+        status = self.shots.observe(part.source, part.segment.mark)
         if status.bars:
             letterboxed = Letterboxed(part.source, status.bars)
             part = self.prepare(replace(part, source=letterboxed.filled, letterboxed=(letterboxed,)))
@@ -299,13 +296,6 @@ def _chroma_at(source: StoredClip, size: tuple[int, int]) -> Plane:
     for plane, out in zip(source.chroma[0], values, strict=True):
         colour.to_values(_resize_once(plane, size), colour.levels(source.layout.full_range)[1], out)
     return values
-
-
-def _cut_thumbnail(planes: Planes, matrix: colour.Matrix) -> BgrThumbnail:
-    size = working_size(planes.luma.shape[0], planes.luma.shape[1], THUMBNAIL_SIDE)
-    luma, *chroma = (resize(plane, size) for plane in (planes.luma, *planes.chroma))
-    rgb = colour.to_rgb(luma, np.stack(chroma), matrix, clamped=True)
-    return np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in rgb[::-1]]), np.uint8)
 
 
 def _resize_once(plane: colour.Plane, size: tuple[int, ...]) -> colour.Plane:

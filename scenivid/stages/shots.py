@@ -16,11 +16,12 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.letterbox import BarDetector, Bars, LumaSampler
+from scenivid.imaging.letterbox import BarDetector, Bars
 from scenivid.motion.handover import Handover
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector
+from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector, read_thumbnail
 from scenivid.stages.analyse.transitions import TransitionDetector
+from scenivid.stages.bars import clip_luma
 from scenivid.stages.copy_guard import limit_bars
 
 State = Mapping[str, Any]
@@ -135,10 +136,9 @@ class ShotTracker:
         """The state of their detection after the latest frame."""
         return self._transitions
 
-    def observe(
-        self, thumbnail: BgrThumbnail, luma: LumaSampler, time_s: Fraction, checksum: int = 0
-    ) -> ShotStatus:
+    def observe(self, frame: Clip | StoredClip, checksum: int = 0) -> ShotStatus:
         """Analyse the next frame. `checksum` becomes `SegmentEdges.mark`."""
+        thumbnail, luma, time_s = read_thumbnail(frame), clip_luma(frame), frame.pts[0]
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
         before = {**self.state(), "continues": False} if may_end else None

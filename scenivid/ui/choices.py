@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import fields, make_dataclass, replace
+from dataclasses import field, fields, make_dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
@@ -120,7 +120,7 @@ class Choices(_StyleOptions):
     face_recognition: str | None = None
     order: str = StylizeSettings.order
     shots: Annotated[Entries | None, Field(description='a list such as [{"at": 4.9, "style": "scene"}]')] = (
-        None
+        field(default=None, hash=False)
     )
     """The entries of `--shots`. Their options are limited like the job's own."""
     outside: str | None = None
@@ -177,12 +177,12 @@ class Choices(_StyleOptions):
 
         Raises:
             ConfigError: an option is unknown or out of range, a style is not installed, or a request
-                that is for no job has `shots`.
+                that is for no job has `shots` with options.
         """
         choices = _CHOICES.validate_python(values)
-        if choices.shots and not is_job:
+        if not is_job and any(entry.options for entry in read_entries(choices.shots) or ()):
             raise ConfigError(
-                "only a job takes shots: to preview a shot, send its options as the request's own"
+                "only a job takes shots with options: to preview a shot, send them as the request's own"
             )
         choices._check_shots()
         if "style" not in values:
@@ -260,11 +260,11 @@ class Choices(_StyleOptions):
         """The settings that these choices set, as precise as the command, and with `files` for uploads."""
         style = self.over if self.painted else self.style
         options: dict[str, Any] = {"style": style} if style else {}
-        for field in fields(self)[1:]:
-            name, value = field.name, getattr(self, field.name)
+        for item in fields(self)[1:]:
+            name, value = item.name, getattr(self, item.name)
             if is_number(value):
                 value = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)
-            is_set = value is not None and (name in STYLE_OPTIONS or value != field.default)
+            is_set = value is not None and (name in STYLE_OPTIONS or value != item.default)
             if is_set and name in (*OPTIONS, "keep_face", "character"):
                 options[name] = files.get(name, value)
         return options
@@ -308,9 +308,10 @@ class Choices(_StyleOptions):
     def settings(
         self, device: str = "auto", files: Files = NO_FILES, source: Path = _VIDEO
     ) -> StylizeSettings:
-        """As `job_settings`, without the time range and the size, which a preview chooses itself."""
+        """As `job_settings`, with the cuts of `shots`. A preview chooses its own time range and size."""
         settings = self.job_settings(device, files, source)
-        return replace(settings, start=None, duration=None, end=None, size=None)
+        cuts = [{"at": entry["at"], "cut": entry["cut"]} for entry in self.shots or () if "cut" in entry]
+        return replace(settings, start=None, duration=None, end=None, size=None, shots=cuts)
 
     def resolve_reading(self, source: Path) -> ReadSettings:
         """As `job_settings`, for reading `source` alone, which needs no style and no uploads."""

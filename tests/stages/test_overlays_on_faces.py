@@ -18,7 +18,7 @@ from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
-from scenivid.stages.bars import Letterboxed, clip_luma, restore_bars
+from scenivid.stages.bars import Letterboxed, restore_bars
 from scenivid.stages.frame import Frame
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.overlays.late import KeepLateCaptions
@@ -147,10 +147,10 @@ def compress(image):
 
 def render_bars(images):
     """The results of one shot that is drawn green, and whether a bar opens in each frame."""
-    tracker, results, opens = ShotTracker(transitions=True), [], []
+    tracker, results, opens = ShotTracker(transitions=True, listed=lambda _: False), [], []
     for number, image in enumerate(images):
         clip = as_clip(image)
-        status = tracker.observe(np.full((32, 32, 3), 99, np.uint8), clip_luma(clip), Fraction(number, 25))
+        status = tracker.observe(Clip(clip.array, (Fraction(number, 25),)))
         drawn = as_clip(np.full_like(image, DRAWN[0, 0]))
         results.append(restore_bars(drawn, [Letterboxed(clip, status.bars)]).array[0].transpose(1, 2, 0))
         opens.append(status.handover.opens_bar)

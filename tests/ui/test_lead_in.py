@@ -84,8 +84,11 @@ def differences(jpeg, image):
     return np.array([abs(gap[:2]).mean(), abs(gap[10:].mean())])
 
 
-@pytest.mark.parametrize(("start", "frame"), [(None, 7), (0.2, 7), (None, CUT + 7)])
-def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, frame, monkeypatch):
+@pytest.mark.parametrize(
+    ("options", "frame"),
+    [({}, 7), ({"start": 0.2}, 7), ({}, CUT + 7), ({"shots": [{"at": "3f", "cut": True}]}, 7)],
+)
+def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, options, frame, monkeypatch):
     skies, replace_sky = {}, Sky._replace
 
     def record(layer, scene, shot, *more):
@@ -99,7 +102,7 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
         replace_sky(layer, scene, shot, *more)
 
     monkeypatch.setattr(Sky, "_replace", record)
-    choices, stills = replace(CHOICES, start=start), StillRenderer("cpu")
+    choices, stills = replace(CHOICES, **options), StillRenderer("cpu")
     image = rendered(source, choices, frame)
     expected = skies.pop(frame)
     provisional = stills.still("me", source, frame / 10, choices, wait_s=0)

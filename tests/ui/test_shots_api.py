@@ -134,6 +134,13 @@ def test_a_preview_refuses_shots_instead_of_ignoring_them(client, source):
     assert answer.status_code == 422 and "only a job takes shots" in answer.json()["error"]
 
 
+def test_a_preview_takes_the_cuts_of_shots(client, source):
+    request = {"source": source, "style": "ink", "shots": [{"at": "2f", "cut": True}]}
+    assert client.post("/api/stills", json=request).status_code == 200
+    answer = client.post("/api/stills", json=request | {"shots": [{"at": 999, "cut": True}]})
+    assert answer.status_code == 422 and "beyond the end" in answer.json()["error"]
+
+
 def test_only_a_result_with_the_same_options_for_the_whole_file_is_reused(client, source, children):
     shots = [{"at": 0, "exposure": 1}]
     for options in {}, {"style": "ink"}, {"shots": shots, "start": 0.5}, {"shots": shots}, {}:

@@ -17,6 +17,7 @@ from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, match_frames
 from scenivid.engine.prestylized.screening import FrameWindow, Screen
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.style_source import PrestylizedSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.motion.consistency import working_size
@@ -66,6 +67,7 @@ class PrestylizedReader:
         self._reading = replace(reading or settings.reading, rate_hz=None).for_result_of(source.info)
         self._video = IndexedReader(path, self._reading)
         self._source_copy: IndexedReader | None = None
+        self._cuts = SourceCuts(source, reading or settings.reading, settings.lut)
         self._position = 0
         self._has_noted_failure = False
         self.notes = [] if notes is None else notes
@@ -80,7 +82,7 @@ class PrestylizedReader:
         self._keys = np.flatnonzero(self._match.is_new if self._match else [])
         """The source frames that have a stylized one. The positions of `Screen` are indices into this."""
         self._frames = FrameWindow(self._read_stylized, len(self._keys))
-        self._screen = Screen(FrameWindow(self._read_source, len(self._keys)), self._frames)
+        self._screen = Screen(FrameWindow(self._read_source, len(self._keys)), self._frames, self._has_cut)
 
     @property
     def short_side(self) -> int:
@@ -181,6 +183,11 @@ class PrestylizedReader:
         image = to_sdr_image(clip, info, working_size(info.height, info.width, Dis.long_side))
         return Clip(np.rint(255 * image[None]).astype(np.uint8), clip.pts)
 
+    def _has_cut(self, earlier: int, later: int) -> bool:
+        assert self._match is not None
+        first, last = self._match.first + self._keys[[earlier, later]]
+        return any(map(self._cuts.detects, range(first + 1, last + 1)))
+
     def _check_length(self, number: int) -> None:
         if number > self._video.number + MAX_MISSING_FRAMES:
             name = "the standard input" if str(self._path) == "-" else self._path
@@ -197,6 +204,7 @@ class PrestylizedReader:
 
     def close(self) -> None:
         self._video.close()
+        self._cuts.close()
         if self._source_copy is not None:
             self._source_copy.close()
 

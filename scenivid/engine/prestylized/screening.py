@@ -17,7 +17,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.planes import Plane, Planes
 from scenivid.motion.planes import Matcher
 from scenivid.pixels import Clip, PlanarImage
-from scenivid.stages.analyse.cuts import BLANK_CONTRAST, CutDetector, thumbnail
+from scenivid.stages.analyse.cuts import BLANK_CONTRAST
 from scenivid.stages.frame import rgb_to_planes
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 
@@ -82,7 +82,11 @@ class FrameWindow:
 class Screen:
     """Judges stylized frames, given the source frames at the same positions. It is not thread-safe."""
 
-    def __init__(self, source: FrameWindow, stylized: FrameWindow) -> None:
+    def __init__(
+        self, source: FrameWindow, stylized: FrameWindow, has_cut: Callable[[int, int], bool]
+    ) -> None:
+        """`has_cut` says whether the source has one between a position and a later one."""
+        self._has_cut = has_cut
         self._source, self._stylized = source, stylized
         self._last_good = 0
 
@@ -116,7 +120,7 @@ class Screen:
         neighbours = []
         for direction in (-1, 1):
             good = (one for one in self._stylized.side(position, direction) if not self._has_failed(one))
-            if (nearest := next(good, None)) is not None and not self._has_cut(position, nearest):
+            if (nearest := next(good, None)) is not None and not self._has_cut(*sorted((position, nearest))):
                 neighbours.append(nearest)
         return neighbours
 
@@ -142,10 +146,6 @@ class Screen:
         if distance <= _FAILURE_FACTOR * limit:
             return False
         return distance > _MAX_STYLE_GAIN * _deviation(self._source, position)[0]
-
-    def _has_cut(self, *positions: int) -> bool:
-        detector = CutDetector()
-        return all(detector.is_cut(thumbnail(self._source.clip(one).array[0])) for one in positions)
 
     def _source_planes(self, position: int) -> Planes:
         return rgb_to_planes(self._source.clip(position).array[0] / np.float32(255), _MATRIX)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
@@ -13,6 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.engine.preview.footage import Footage, cached_scan, open_at
+from scenivid.engine.settings import StylizeSettings, shot_entries
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.shots.entries import ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.errors import ConfigError
@@ -26,7 +27,20 @@ _CHECK_WAIT_S = 2.0
 """Seconds for which `check_entries` waits for cuts. The run checks what is undecided by then."""
 
 
-def cuts_between(source: Footage, start: float, end: float, lut: Path | None = None) -> list[float]:
+def locate_edits(source: Path, settings: StylizeSettings) -> dict[int, bool]:
+    """The `SourceCuts.edits` of the settings' entries."""
+    if not (entries := shot_entries(settings)):
+        return {}
+    return list_edits(locate_entries(entries, FrameClock(source, settings.reading, scan=cached_scan(source))))
+
+
+def cuts_between(
+    source: Footage,
+    start: float,
+    end: float,
+    lut: Path | None = None,
+    edits: Mapping[int, bool] | None = None,
+) -> list[float]:
     """Return the times of the frames that begin a new shot, with `start` < time <= `end`.
 
     Raises:
@@ -41,17 +55,19 @@ def cuts_between(source: Footage, start: float, end: float, lut: Path | None = N
         assert reader.seconds is not None
         times = reader.seconds.round(6)
         first, last = np.searchsorted(times, (round(max(start, 0), 6), round(end, 6)), "right") - 1
-        return [float(times[one]) for one in SourceCuts(reader, source.reading, lut).between(first, last)]
+        cuts = SourceCuts(reader, source.reading, lut, edits)
+        return [float(times[one]) for one in cuts.between(first, last)]
 
 
 def find_last_cut(
-    source: Footage, start: Fraction, end: Fraction, deadline: float, lut: Path | None
+    source: Footage, start: Fraction, end: Fraction, deadline: float, settings: StylizeSettings
 ) -> Fraction | None:
     """The time of the last cut up to `end`, or else `start`; None if `time.monotonic` passes `deadline`."""
+    edits = locate_edits(source.path, settings)
     for index in reversed(range(int(start / STEP_S), ceil(end / STEP_S))):
         if time.monotonic() > deadline:
             return None
-        found = cuts_between(source, index * STEP_S, (index + 1) * STEP_S, lut)
+        found = cuts_between(source, index * STEP_S, (index + 1) * STEP_S, settings.lut, edits)
         if cuts := [cut for cut in found if round(float(start), 6) < cut <= round(float(end), 6)]:
             return Fraction(cuts[-1])
     return start

@@ -21,7 +21,7 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.people.surveyor import Surveyor, can_survey
-from scenivid.engine.preview.cuts import STEP_S, find_last_cut
+from scenivid.engine.preview.cuts import STEP_S, find_last_cut, locate_edits
 from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
 from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
@@ -71,7 +71,8 @@ class _Analysis:
         self._began_s = last.began_s if last else start
         self._reader = open_at(source, start or None)
         request, self._clips = _read_as_run(self._reader, request, source.still)
-        self._analyser = ShotAnalyser(replace(request, origin=self._reader))
+        edits = locate_edits(source.path, request.settings)
+        self._analyser = ShotAnalyser(replace(request, origin=self._reader, cut_edits=edits))
         if last is not None:
             self._analyser.restore(last.analyser)
             next(self._clips)
@@ -196,7 +197,7 @@ class LeadIn:
         """Continue from `last`, or from a later cut; None if the search for that cut took all the time."""
         start = last.time_s if last else request.settings.start or Fraction(0)
         is_near = time_s - start <= STEP_S  # a search would save little
-        cut_s = start if is_near else find_last_cut(source, start, time_s, deadline, request.settings.lut)
+        cut_s = start if is_near else find_last_cut(source, start, time_s, deadline, request.settings)
         if cut_s is None:
             return None
         if (before_cut := cut_s - _LEAD_IN_FRAMES / Fraction(source.rate_hz)) > start:

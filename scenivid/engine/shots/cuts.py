@@ -13,6 +13,7 @@ from contextlib import closing
 from copy import copy
 from fractions import Fraction
 from functools import cached_property, lru_cache
+from itertools import count
 from math import inf
 from pathlib import Path
 
@@ -59,10 +60,16 @@ class SourceCuts:
         self._searched = range(0)
 
     @classmethod
-    def watch(cls, reader: VideoReader, reading: ReadSettings, lut: Path | None = None) -> SourceCuts:
+    def watch(
+        cls,
+        reader: VideoReader,
+        reading: ReadSettings,
+        lut: Path | None = None,
+        edits: Mapping[int, bool] | None = None,
+    ) -> SourceCuts:
         """Return the cuts that a reader records. The first call must precede the reading."""
         if not isinstance(reader.watcher, cls):
-            reader.watcher = cls(reader, reading, lut)
+            reader.watcher = cls(reader, reading, lut, edits)
         return reader.watcher
 
     @property
@@ -95,19 +102,14 @@ class SourceCuts:
         return bool(self._states[frame] == _CUT)
 
     def record(self, thumbnails: Iterator[Clip]) -> Generator[int, None, None]:
-        """Judge consecutive frames, and yield the index of each. This is the only search for cuts."""
+        """Judge consecutive clips, and yield the index of each one's last frame."""
         detector = detection.CutDetector()
         clips = thumbnails if self._lut is None else map(Lut(self._lut), thumbnails)
+        seen = count()
         try:
-            for seen, clip in enumerate(clips):
-                (is_cut,) = detector.cuts(clip)
-                if self._source.seconds is None:
-                    frame = seen
-                    self._piped.update(clip.pts if is_cut else ())
-                else:
-                    frame = frame_index_at(self._source, clip.pts[0])
-                    if seen >= min(frame, _WARM_UP) and self._states[frame] == _UNKNOWN:
-                        self._states[frame] = _CUT if is_cut else _NO_CUT
+            for clip in clips:
+                for pts, is_cut in zip(clip.pts, detector.cuts(clip), strict=True):
+                    frame = self._store(pts, is_cut, next(seen))
                 yield frame
         finally:
             if self._source.seconds is not None:
@@ -118,6 +120,16 @@ class SourceCuts:
         if self._search is not None:
             self._search.close()
         self._search, self._searched = None, range(0)
+
+    def _store(self, pts: Fraction, is_cut: bool, seen: int) -> int:
+        """Keep the decision of a detector that has seen this many frames before; return the frame's index."""
+        if self._source.seconds is None:
+            self._piped.update([pts] if is_cut else ())
+            return seen
+        frame = frame_index_at(self._source, pts)
+        if seen >= min(frame, _WARM_UP) and self._states[frame] == _UNKNOWN:
+            self._states[frame] = _CUT if is_cut else _NO_CUT
+        return frame
 
     def _is_cut(self, frame: int) -> bool:
         return self.edits[frame] if frame in self.edits else self.detects(frame)

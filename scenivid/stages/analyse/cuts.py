@@ -15,9 +15,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.consistency import working_size
-from scenivid.pixels import Clip, Pixels, convert_depth
+from scenivid.pixels import Clip, Pixels, StoredClip, convert_depth
 
 BgrThumbnail = NDArray[np.uint8]
 
@@ -105,6 +107,13 @@ def thumbnail(image: Pixels) -> BgrThumbnail:
     height, width = working_size(image.shape[1], image.shape[2], THUMBNAIL_SIDE)
     small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in image[::-1]]
     return np.asarray(cv2.merge([convert_depth(plane, np.uint8) for plane in small]), np.uint8)
+
+
+def read_thumbnail(frame: Clip | StoredClip) -> BgrThumbnail:
+    """The same for one frame of any pixel format."""
+    height, width = (frame.array if isinstance(frame, Clip) else frame.luma).shape[-2:]
+    rgb = read_rgb(frame, working_size(height, width, THUMBNAIL_SIDE))
+    return np.asarray(cv2.merge([to_uint8(plane) for plane in rgb[::-1]]), np.uint8)
 
 
 def high_pass(luma: Plane) -> Plane:

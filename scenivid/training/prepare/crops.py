@@ -69,10 +69,10 @@ def resize_area(image: Image, size: tuple[int, int]) -> Image:
     return np.asarray(cv2.resize(image, size, interpolation=cv2.INTER_AREA), np.uint8)
 
 
-def thumbnail(image: Image, longer_side: int, min_side: int = 1) -> Image:
-    """Downscale to at most `longer_side`, keeping the aspect ratio as far as `min_side` allows."""
+def thumbnail(image: Image, longer_side: int) -> Image:
+    """Downscale to at most `longer_side`, keeping the aspect ratio."""
     scale = min(1.0, longer_side / max(image.shape[:2]))
-    height, width = (max(min_side, round(side * scale)) for side in image.shape[:2])
+    height, width = (max(1, round(side * scale)) for side in image.shape[:2])
     return resize_area(image, (width, height))
 
 

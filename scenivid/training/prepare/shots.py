@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import torch
 
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.imaging.letterbox import BarDetector, rgb_luma_sampler
-from scenivid.pixels import Clip, to_float, to_pixels
-from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, CutDetector
-from scenivid.training.prepare.crops import Image, analysis_copy, luma, thumbnail
+from scenivid.pixels import to_float, to_pixels
+from scenivid.training.prepare.crops import Image, analysis_copy, luma
 from scenivid.training.prepare.quality import blur_score
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
@@ -22,8 +22,7 @@ from scenivid.video.reading.settings import ReadSettings
 
 _SHOT_MARGIN = 3
 """Frames at both ends of a shot that aren't used: a dissolve may still show the other shot."""
-_RESUME_OVERLAP = 8
-"""Frames that are read again on resuming, so that the cut detector finds the same cuts."""
+_READING = ReadSettings(on_error="skip")
 _BATCH = 4
 """Frames decoded at a time."""
 
@@ -65,7 +64,7 @@ class DetectedShot:
 
 def open_skipping_errors(path: Path, start: Fraction | None = None) -> VideoReader:
     """Open a video so that damaged frames are skipped."""
-    return open_video(path, start=start or None, how=ReadSettings(on_error="skip"))
+    return open_video(path, start=start or None, how=_READING)
 
 
 def detect_shots(
@@ -85,28 +84,23 @@ def detect_shots(
     Raises:
         InputError: the video is damaged beyond reading.
     """
-    cuts = CutDetector()
+    cuts = SourceCuts.watch(reader, _READING)
     shot: _OpenShot | None = None
-    times: deque[tuple[int, Fraction]] = deque(maxlen=_RESUME_OVERLAP + 1)
     first = resume.frame if resume is not None else 0
     for number, seconds, image in numbered_frames(reader, resume):
         if stop():
             return
-        times.append((number, seconds))
-        small = analysis_copy(image, float(reader.info.sample_aspect))
-        pixels = torch.from_numpy(thumbnail(small, THUMBNAIL_SIDE, 8)).permute(2, 0, 1)[None]
-        cut = cuts.cuts(Clip(pixels, (Fraction(0),)))[0]
         if number < first:
             continue
-        if shot is not None and (cut or (every_s and seconds - shot.seconds >= every_s)):
-            yield shot.finish(ShotResumePoint(number, *times[0]))
+        is_long = shot is not None and 0 < every_s <= seconds - shot.seconds
+        if shot is not None and (is_long or cuts.begins_shot(reader.info.start + seconds)):
+            yield shot.finish()
             shot = None
         if shot is None:
             shot = _OpenShot(number, seconds)
-        shot.add(number, seconds, image, small)
+        shot.add(number, seconds, image, analysis_copy(image, float(reader.info.sample_aspect)))
     if shot is not None:
-        number, seconds = times[-1]
-        yield shot.finish(ShotResumePoint(number + 1, *times[0]))
+        yield shot.finish()
 
 
 def numbered_frames(
@@ -114,13 +108,10 @@ def numbered_frames(
 ) -> Iterator[tuple[int, Fraction, Image]]:
     """Yield the number, the seconds since the first frame, and the RGB [H, W, 3] of every frame."""
     number = resume.read_from if resume is not None else 0
-    base: Fraction | None = None
     for clip in reader.sdr_clips(_BATCH):
         pixels = clip.pixels if clip.pixels.dtype is torch.uint8 else to_pixels(to_float(clip.pixels))
         for frame, pts in zip(pixels, clip.pts, strict=True):
-            if base is None:
-                base = pts - (resume.seconds if resume is not None else 0)
-            yield number, pts - base, np.ascontiguousarray(frame.permute(1, 2, 0).numpy())
+            yield number, pts - reader.info.start, np.ascontiguousarray(frame.permute(1, 2, 0).numpy())
             number += 1
 
 
@@ -128,7 +119,8 @@ class _OpenShot:
     """Collects the frames of the current shot, keeping only the candidates for the sharpest."""
 
     def __init__(self, first: int, seconds: Fraction) -> None:
-        self.first, self.seconds, self.last = first, seconds, first
+        self.first, self.seconds = first, seconds
+        self._last = first, seconds
         self._best: ScoredFrame | None = None
         self._early: ScoredFrame | None = None
         """The sharpest of the first frames, for a shot that is too short to have a middle."""
@@ -138,7 +130,7 @@ class _OpenShot:
     def add(self, number: int, seconds: Fraction, image: Image, small: Image) -> None:
         self._bars = self._bars.after(rgb_luma_sampler(image.transpose(2, 0, 1)), cut=False)
         frame = ScoredFrame(number, float(seconds), image, blur_score(luma(small)))
-        self.last = number
+        self._last = number, seconds
         if number < self.first + 2 * _SHOT_MARGIN + 1:
             self._early = _sharper(self._early, frame)
         if number >= self.first + _SHOT_MARGIN:
@@ -146,11 +138,12 @@ class _OpenShot:
             if len(self._waiting) > _SHOT_MARGIN:
                 self._best = _sharper(self._best, self._waiting.popleft())
 
-    def finish(self, next_shot: ShotResumePoint) -> DetectedShot:
+    def finish(self) -> DetectedShot:
         """Close the shot, which must have at least one frame."""
         best = self._best or self._early
         assert best is not None
-        return DetectedShot(self.first, self.last, best, self._bars, next_shot)
+        last, seconds = self._last
+        return DetectedShot(self.first, last, best, self._bars, ShotResumePoint(last + 1, last, seconds))
 
 
 def _sharper(best: ScoredFrame | None, frame: ScoredFrame) -> ScoredFrame:

@@ -73,7 +73,7 @@ def checked_decord_reader(
     """Read with decord, and continue with PyAV and a note as soon as decord fails or disagrees with it."""
     info, timeline = source.info, source.timeline
 
-    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+    def decode(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         position = window.start
         clips = _read_clips(info, timeline, window, batch)
         try:
@@ -94,7 +94,12 @@ def checked_decord_reader(
         if position < window.stop:
             yield from source.clips(range(position, window.stop), batch, diagnostics)
 
-    return VideoReader(info, "decord (auto)", len(window), produce, initial, initial.strict, seeks=seeks)
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        with contextlib.closing(decode(batch, diagnostics)) as clips:
+            yield from reader.show_to_watcher(clips, iter)
+
+    reader = VideoReader(info, "decord (auto)", len(window), produce, initial, initial.strict, seeks=seeks)
+    return reader
 
 
 def _check_colours(clip: Clip, exact: Clip | None, info: VideoInfo) -> None:

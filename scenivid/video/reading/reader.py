@@ -35,7 +35,7 @@ class Watcher(Protocol):
         """Whether it needs no more frames."""
 
     def record(self, thumbnails: Iterator[Clip]) -> Generator[object, None, None]:
-        """Take one thumbnail in each step."""
+        """Take one clip of thumbnails in each step."""
 
 
 class VideoReader:
@@ -88,7 +88,7 @@ class VideoReader:
         self.size: tuple[int, int] | None = None
         """Height and width to which frames are scaled, if it is set before reading."""
         self.watcher: Watcher | None = None
-        """It sees the frames of PyAV and of image sequences, if it is set before reading."""
+        """It sees the frames if it is set before reading, except with `--decoder decord`."""
         self.companions = ExitStack()
         """Other readers of the same source, which are closed with this one."""
         self._diagnostics = self._known

@@ -6,6 +6,8 @@ import os
 import shutil
 import subprocess
 from dataclasses import replace
+from fractions import Fraction
+from math import inf
 from threading import Thread
 from unittest.mock import Mock
 
@@ -17,13 +19,15 @@ from small_runs import read_array
 from scenivid import ConfigError, StylizeSettings, frames, list_shots, stylize
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.engine.preview.cuts import cuts_between
+from scenivid.engine.preview.cuts import cuts_between, find_last_cut
 from scenivid.engine.preview.footage import Footage
 from scenivid.engine.resume.migration import migrate_states
 from scenivid.engine.shots import cuts
+from scenivid.engine.stream import stylize_clips
 from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.machine.compiled_cache import cut_cache
 from scenivid.stages.shots import ShotTracker
+from scenivid.video.open import open_video
 from scenivid.video.reading.settings import ReadSettings
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full", overwrite=True)
@@ -48,9 +52,9 @@ def seen(monkeypatch):
     """The frames that begin a shot in the stages. Their timestamps are about 40 ms apart."""
     firsts, observe = [], ShotTracker.observe
 
-    def record(tracker, thumbnail, luma, time_s, checksum=0):
-        status = observe(tracker, thumbnail, luma, time_s, checksum)
-        firsts.extend([round(25 * time_s)] * status.cut)
+    def record(tracker, frame, *arguments):
+        status = observe(tracker, frame, *arguments)
+        firsts.extend([round(25 * frame.pts[0])] * status.cut)
         return status
 
     monkeypatch.setattr(ShotTracker, "observe", record)
@@ -71,6 +75,31 @@ def test_so_do_frames_and_an_image_sequence(video, seen, searches):
     images = stylize(video, video.with_name("images"), style="none").output
     assert len(list(frames(images, CEL, fps=25, size="24x16"))) == 48
     assert seen == FIRSTS == listed(images) and not searches.called
+
+
+def test_arrays_have_the_cuts_of_a_file_whatever_the_inference_size(video, seen):
+    arrays = read_array(video)[0].transpose(0, 2, 3, 1).repeat(4, 1).repeat(4, 2)
+    assert len(list(frames(arrays, CEL, fps=25, inference_size=64))) == 48
+    assert seen == FIRSTS
+
+
+def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches):
+    pytest.importorskip("decord")
+    with open_video(video, batches=True) as reader:
+        found = cuts.SourceCuts.watch(reader, ReadSettings())
+        times = [pts for clip in reader.clips(5) for pts in clip.pts if found.begins_shot(pts)]
+    assert reader.decoder == "decord (auto)" and not reader.notes
+    assert [round(25 * time) for time in times] == FIRSTS and not searches.called
+
+
+def test_a_preview_has_the_cuts_that_entries_add_and_remove(video, seen):
+    settings = replace(CEL, shots=[{"at": "9f", "cut": False}, {"at": "14f", "cut": True}])
+    with open_video(video) as reader:
+        assert len(list(stylize_clips(reader.clips(1), settings, origin=reader))) == 48
+    assert seen == [0, 14, *FIRSTS[2:]]
+    source = Footage(video, 96, 64, 25.0, None, False, ReadSettings())
+    last_cuts = [find_last_cut(source, Fraction(0), Fraction(end, 25), inf, settings) for end in (12, 20)]
+    assert [round(25 * time) for time in last_cuts] == [0, 14]
 
 
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs a named pipe")

@@ -80,4 +80,4 @@ def test_stopping_discards_the_unfinished_shot(video: Path) -> None:
 def test_times_count_from_the_first_frame(tmp_path: Path) -> None:
     path = write_video(tmp_path / "a.mp4", shot(scene(1), 4))
     with open_skipping_errors(path) as reader:
-        assert next(iter(detect_shots(reader))).resume.seconds == Fraction(0)
+        assert next(iter(detect_shots(reader))).resume.seconds == Fraction(3, 25)
