@@ -34,6 +34,7 @@ from scenivid.ui.choices import (
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
+from scenivid.ui.objects import ObjectFinder
 from scenivid.ui.shots import format_shots
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
@@ -80,6 +81,7 @@ class UiService:
     face_models: FaceModels = field(default_factory=FaceModels)
     precompiler: Precompiler = field(default_factory=lambda: Precompiler(everything=True))
     workers: WarmWorkers | None = None
+    objects: ObjectFinder = field(default_factory=ObjectFinder)
 
     def start_preview(
         self,
@@ -193,6 +195,18 @@ class UiService:
         key = propagation_file(source.path, choices).stem
         return self.tasks.submit(user, "learning", key, self.storage.previews(user), values, watched)
 
+    def start_following(self, user: str, source: SourceFile, text: str, choices: Choices) -> BackgroundTask:
+        """Start following a value of `object` through the trimmed range.
+
+        Raises:
+            ConfigError: that range is beyond the end.
+        """
+        source.check_start(choices.start)
+        trim = {name: getattr(choices, name) for name in ("start", "duration", "tone_map", "order")}
+        values = {"source": source.path, "object": text, "choices": trim, "device": self.device}
+        key = new_id()  # an earlier result isn't reused, because its mattes may have left the cache
+        return self.tasks.submit(user, "following", key, self.storage.previews(user), values)
+
     def start_round_trip(
         self, user: str, kind: str, source: SourceFile, choices: Choices, **fields: object
     ) -> BackgroundTask:
@@ -228,6 +242,9 @@ class UiService:
             error = None if task.error is None else explain_error(task.error).text
             items = {"followed": is_propagated(task.key), "keyframes": keyframe_coverage(task.key)}
             return values | {"error": error, "notes": read_notes(task.folder), **items}
+        if task.kind == "following":
+            error = task.error and strip_folders(task.error, task.values["source"].parent)
+            return values | {"error": error} | read_result(task.folder)
         if task.kind in ROUND_TRIP_TASKS:
             folders = [path.parent for path in (task.values["source"], *task.values["images"].values())]
             error = task.error and explain_error(strip_folders(task.error, task.folder, *folders)).text
@@ -306,7 +323,7 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
             raise ConfigError(f"another scenivid ui is using {home}: stop it, or pass a different --home")
         workers = WarmWorkers()
         queue = Queue(JobStore(storage), at_once, device, spawn=workers.jobs)
-        tasks = BackgroundTasks(workers.previews)
+        tasks = BackgroundTasks(workers.spawn_task)
         stills = StillRenderer(device)
         housekeeping = Housekeeping(storage, queue, stills.forget_deleted)
         service = UiService(storage, Sources(storage, folders), queue, tasks, stills, device, workers=workers)

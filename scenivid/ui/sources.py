@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.preview.footage import Footage
-from scenivid.errors import InputError
+from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.ui.choices import Choices
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
@@ -59,6 +59,11 @@ class SourceFile(Footage):
         ):
             return choices
         return replace(choices, format="mov-prores" if self.hdr and choices.hdr == "keep" else "webm")
+
+    def check_start(self, start: float | None) -> None:
+        """Raise `ConfigError` if a range would begin after the last frame."""
+        if self.duration is not None and (start or 0) >= self.duration:
+            raise ConfigError(f"start is beyond the end of {self.title} ({self.duration:.1f} s)")
 
     def find_poster_time(self) -> float:
         """As `poster_at`, and 0 for an image."""

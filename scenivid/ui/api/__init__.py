@@ -16,6 +16,7 @@ from scenivid.errors import ConfigError, InputError, OutputError, ScenividError,
 from scenivid.machine.addresses import lan_url
 from scenivid.ui.api.jobs import add_jobs
 from scenivid.ui.api.messages import Body, JobBody, User, describe_errors
+from scenivid.ui.api.objects import add_objects
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.round_trip import add_round_trip
 from scenivid.ui.api.saved_styles import add_saved_styles
@@ -92,6 +93,7 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
     add_uploads(router, service)
     add_jobs(router, service)
     add_previews(router, service)
+    add_objects(router, service)
     add_round_trip(router, service)
     add_saved_styles(router, service)
 

@@ -15,7 +15,7 @@ from scenivid.video.frame_clock import FrameClock
 
 _SPAN = "start", "duration", "end"
 _TIMES = "at", "likely", "saved"
-_POINTS = "point", "keep_face", "character", "painted"
+_POINTS = "point", "keep_face", "character", "object", "painted"
 """Fields whose values may have an @TIME."""
 
 

@@ -23,11 +23,11 @@ from scenivid.ui.work.jobs import JobState
 _MAX_TASKS = 100
 """Tasks whose state is kept; older finished ones are dropped, with their previews."""
 _WORKERS = {
-    "views": 2, "moving": 2, "learning": 1, "sheets": 1, "locating": 1,
+    "views": 2, "moving": 2, "learning": 1, "sheets": 1, "locating": 1, "following": 1,
     "flicker": 1, "export": 1, "wipe": 1, "upright": 1,
 }  # fmt: skip
 """Concurrent tasks of each kind. The API calls a video preview "moving", and propagation "learning"."""
-_TRANSIENT = ("moving", "learning", "sheets", "locating")
+_TRANSIENT = ("moving", "learning", "sheets", "locating", "following")
 """Kinds that only concern the current view: a new task ends the last one, and each has its own folder."""
 ABANDON_S = 30.0
 """Seconds after which a `watched` task is stopped if nobody polls its state."""

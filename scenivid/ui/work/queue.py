@@ -77,8 +77,7 @@ class Queue(ChildRunner):
                 raise ConfigError(f"{MAX_QUEUED} jobs are waiting already: cancel some first")
             earlier = [*user_jobs, *self.removed(user)]
             number = max((job.number for job in earlier), default=0) + 1
-            if source.duration is not None and (choices.start or 0) >= source.duration:
-                raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
+            source.check_start(choices.start)
             choices = source.with_format(choices)
             name = result_name(source, choices)
             name = unique_names([*{job.result for job in earlier}, name])[-1]

@@ -21,7 +21,7 @@ from scenivid.ui.sources import Sources
 from scenivid.ui.storage import Storage, read_object
 
 ROUND_TRIP_TASKS = ("sheets", "locating")
-_RESULT = "result.json"
+RESULT = "result.json"
 
 
 def make_sheets(values: Mapping[str, Any], meter: Meter) -> None:
@@ -39,7 +39,7 @@ def make_sheets(values: Mapping[str, Any], meter: Meter) -> None:
     meter.end()
     missing = [_seconds(time) for time in export.missing_shots]
     result = {"sheets": sheets, "missing_shots": missing, "complete_count": export.complete_count}
-    write_file(folder / _RESULT, json.dumps(result))
+    write_file(folder / RESULT, json.dumps(result))
 
 
 def locate_images(values: Mapping[str, Any], meter: Meter) -> None:
@@ -71,12 +71,12 @@ def locate_images(values: Mapping[str, Any], meter: Meter) -> None:
             for keyframe in keyframes
         ]
     meter.end()
-    write_file(folder / _RESULT, json.dumps({"located": located}))
+    write_file(folder / RESULT, json.dumps({"located": located}))
 
 
 def read_result(folder: Path) -> dict[str, Any]:
     """Return a task's fields for the API, such as `sheets`; there are none until the task has finished."""
-    return read_object(folder / _RESULT) or {}
+    return read_object(folder / RESULT) or {}
 
 
 def _settings(values: Mapping[str, Any]) -> StylizeSettings:

@@ -19,6 +19,7 @@ from scenivid.machine import atomic
 from scenivid.machine.lazy import explain_import_error
 from scenivid.progress import Meter, ProgressState
 from scenivid.ui.choices import exact_time
+from scenivid.ui.work.following import follow_object
 from scenivid.ui.work.preview import render_preview
 from scenivid.ui.work.propagation import propagate_keyframes
 from scenivid.ui.work.render import render_job, warm_up
@@ -158,6 +159,7 @@ _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
     "moving": render_preview,
     "warm-up": warm_up,
     "learning": propagate_keyframes,
+    "following": follow_object,
     "sheets": make_sheets,
     "locating": locate_images,
     "views": make_views,

@@ -24,7 +24,7 @@ from scenivid.ui.work.child import (
     start_timer,
 )
 
-_INTERRUPTIBLE = ("moving", "warm-up")
+_INTERRUPTIBLE = ("moving", "warm-up", "following")
 """Commands that stop at their next frame. Any other is stopped by ending its process."""
 _IDLE_S = 600.0
 """Seconds without a command after which a worker ends, to free its memory."""
@@ -175,16 +175,22 @@ class _WarmCommand:
 
 
 class WarmWorkers:
-    """One worker for jobs and one for video previews, so that neither waits for the other."""
+    """One worker each for jobs, video previews and following objects, so that none waits for another."""
 
     def __init__(self) -> None:
         self.jobs = WarmWorker("stylize")
         self.previews = WarmWorker("moving", "views")
+        self._objects = WarmWorker("following")
         self._timer: threading.Timer | None = None
         self._turn = threading.Lock()
 
+    def spawn_task(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> ChildCommand:
+        """The `Spawn` of the background tasks."""
+        worker = self._objects if arguments[0] == "following" else self.previews
+        return worker(arguments, result, log, lock)
+
     def prepare(self, key: Hashable, job: Mapping[str, Any], preview: Mapping[str, Any] | None) -> None:
-        """Warm up both in the background, one after the other. A later call replaces this one."""
+        """Warm up those for jobs and previews in the background, in turn. A later call replaces this one."""
 
         def warm_up() -> None:
             with self._turn:
@@ -200,3 +206,4 @@ class WarmWorkers:
             self._timer.cancel()
         self.jobs.close()
         self.previews.close()
+        self._objects.close()

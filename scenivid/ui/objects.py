@@ -1,0 +1,66 @@
+"""Answers clicks on the frames of a source, and finds the selected objects in the frame of a still."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.engine.build import select_device
+from scenivid.engine.preview.footage import open_at
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import InputError
+from scenivid.imaging.planes import Grey
+from scenivid.machine.paths import cached_by_file
+from scenivid.objects.picker import ObjectPicker
+from scenivid.objects.selection import Selection
+from scenivid.objects.source import ObjectSource
+from scenivid.objects.track import ObjectTrack
+from scenivid.ui.sources import SourceFile
+from scenivid.ui.storage import strip_folders
+
+_CACHED_PICKERS = 4
+"""Sources whose last clicked frame stays encoded."""
+
+
+class ObjectFinder:
+    """Runs the model in the server's process, without the lock of the previews. It is thread-safe."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        """Held for each click, so that the model is loaded, and a selection is answered, only once."""
+        self._picker = cached_by_file(_open_picker, _CACHED_PICKERS)
+
+    def prepare(self, source: SourceFile, time_s: Fraction, settings: StylizeSettings) -> None:
+        """Load the model and encode a frame, so that the first click in it is as quick as the next."""
+        with self._use_picker(source, settings) as picker:
+            picker.encode(picker.source.frame_at(time_s))
+
+    def matte(self, source: SourceFile, selection: Selection, settings: StylizeSettings) -> Grey:
+        """As `ObjectTrack.selected`, with its errors."""
+        with self._use_picker(source, settings) as picker:
+            return ObjectTrack(picker, selection).selected
+
+    @contextmanager
+    def _use_picker(self, source: SourceFile, settings: StylizeSettings) -> Iterator[ObjectPicker]:
+        try:
+            with self._lock:
+                yield self._picker(source.path, source, settings.lut, settings.device)
+        except InputError as exc:
+            raise InputError(strip_folders(str(exc), source.path.parent)) from exc
+
+
+def encode_matte(matte: Grey) -> bytes:
+    """A white PNG whose alpha is the matte."""
+    return cv2.imencode(".png", np.dstack([np.full_like(matte, 255)] * 3 + [matte]))[1].tobytes()
+
+
+def _open_picker(path: Path, source: SourceFile, lut: Path | None, device: str) -> ObjectPicker:
+    """`path` is that of `source`, for `cached_by_file`."""
+    with open_at(source, None) as reader:
+        return ObjectPicker(ObjectSource(reader, source.reading, lut), str(select_device(device)))
