@@ -125,10 +125,14 @@ class Survey:
     def include(self, face: Appearance) -> tuple[Survey, int]:
         """The survey with one more view, and the index of its person. Nothing is decided from that view."""
         if (index := match_person(self.roster, face).person) is None:
-            roster = (*self.roster, RosterEntry((face,)))
-            return replace(self, roster=roster, roles=(*self.roles, NO_ROLE)), len(self.roles)
+            return self.add_stranger(face)
         known = replace(self.roster[index], appearances=(*self.roster[index].appearances, face))
         return replace(self, roster=(*self.roster[:index], known, *self.roster[index + 1 :])), index
+
+    def add_stranger(self, *views: Appearance) -> tuple[Survey, int]:
+        """The survey with one more person, and their index. Without views, no face is matched to them."""
+        roster = (*self.roster, RosterEntry(views))
+        return replace(self, roster=roster, roles=(*self.roles, NO_ROLE)), len(self.roles)
 
     def describe(self, index: int, has_paints: bool) -> CharacterChoices:
         """The choices that draw a person much as their role does. Glasses are left to each shot."""

@@ -113,14 +113,17 @@ class ModelCache:
         lut: Path | None,
         extras: Collection[str],
         cut_edits: Mapping[int, bool] | None = None,
+        follows_head: bool = False,
     ) -> FacePath:
-        """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
+        """As `FacePath` or `HeadPath`, with their errors. It is cached, so that previews continue it."""
         from scenivid.engine.people.face_paths import FacePath
+        from scenivid.engine.people.head_paths import HeadPath
 
+        kind = HeadPath if follows_head else FacePath
         edits = frozenset((cut_edits or {}).items())
         return self._once(
-            (source, identify_input(source), point, reading, lut, frozenset(extras), edits),
-            lambda: FacePath(source, point, reading, lut, extras, cut_edits),
+            (source, identify_input(source), point, reading, lut, frozenset(extras), edits, kind),
+            lambda: kind(source, point, reading, lut, extras, cut_edits),
         )
 
     def forget_face_paths(self, only_deleted: bool = False) -> None:

@@ -27,7 +27,7 @@ from scenivid.engine.resume.journal import Boundary, Journal, ShotStart, segment
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.copying import copy_shots
 from scenivid.engine.shots.entries import ShotEntry, errors_at
-from scenivid.engine.shots.plan import ShotPlan, ShotPlanner, make_record
+from scenivid.engine.shots.plan import ShotPlan, ShotPlanner
 from scenivid.engine.shots.record import EarlierOutput
 from scenivid.machine.cores import frame_memory, use_threads
 from scenivid.notes import Note
@@ -93,8 +93,8 @@ class Session:
             if settings.resume and not self.writer.restartable:
                 note = f"{output.suffix} ({self.writer.encoder}) {Note.NOT_RESUMABLE}"
                 self._request.notes.append(f"{note}: an interrupted run starts from the beginning")
-            planner = ShotPlanner(source, self._requested, journal, reader, self._chain, self._request)
-            self._plan = planner.plan(earlier)
+            self._planner = ShotPlanner(source, self._requested, journal, reader, self._chain, self._request)
+            self._plan = self._planner.plan(earlier)
             if may_copy and (self._plan is None or self._plan.draws_faces):
                 self._chain = build(self._request)  # all looks share the survey of the run's own settings
             if self._plan is None:
@@ -178,7 +178,7 @@ class Session:
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self._resources.__exit__(kind, *details)
         if kind is None and self._journal.finalize and self._request.work_folder:
-            record = make_record(self._journal, self._plan, self._cursor.place(), self._cursor.position)
+            record = self._planner.make_record(self._plan, self._cursor.place(), self._cursor.position)
             record = replace(record, effects=self._cursor.outcomes.applied, names=self.writer.names)
             record.leave_in(self._journal.job_folder or self._journal.folder)
 

@@ -176,6 +176,7 @@ def persons_stage(
         mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
         labeller=Labeller(models if models.has_hands else None),
         choose=faces.choose if faces else None,
+        name_heads=faces.name_heads if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
         workers=plan.workers,

@@ -28,7 +28,7 @@ from scenivid.perception.hands.tracking import is_hand
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
-from scenivid.perception.person import HeadPlace, Person, assign_heads
+from scenivid.perception.person import HeadPlace, NamedHead, Person, assign_heads, name_persons
 
 _LARGEST_STEP = 0.5
 """Of a `Fader` within a shot, however low the frame rate."""
@@ -56,6 +56,8 @@ class People:
     """Whether faces were detected that are too small to track."""
     heads: Mapping[int, Head] = field(default_factory=dict)
     """What was sampled of each face in this frame; read it with `head`."""
+    named: tuple[int, ...] = ()
+    """The numbers of the persons whose roles the user has set."""
 
     @property
     def step(self) -> float:
@@ -117,12 +119,14 @@ class PeopleTracker:
         overlays: Array | None = None,
         detections: list[FaceDetection] | None = None,
         has_inset: bool = False,
+        named: Sequence[NamedHead] = (),
     ) -> People:
         """The people after one more frame, which has square pixels.
 
         `motion` leads to the previous frame, and `overlays` is as in `Matte`. `detections` is the result of
         `search_frame`, if the caller already has it. `has_inset` says that a picture has just appeared
-        in the frame, which is then searched and drawn at once, as after a cut.
+        in the frame, which is then searched and drawn at once, as after a cut. The `named` heads aren't
+        matched to the roster.
         """
         now = before.advance_clock(time_s)
         if detections is None:
@@ -173,11 +177,15 @@ class PeopleTracker:
                 if checked:
                     successor = replace(successor, role=checked.role, accessories=checked.accessories)
                 persons[index] = successor
-        persons = self._examine(persons, faces, heads, now)
+        number = max((one.number + 1 for one in (*before.persons, *persons)), default=0)
+        persons, roles = name_persons(persons, named, number, now.elapsed_s)
+        persons = [self._cast(one, roles[one.number]) if one.number in roles else one for one in persons]
+        persons = self._examine(persons, faces, heads, now, roles)
         return replace(
             now,
             persons=tuple(persons),
             faces=faces,
+            named=tuple(roles),
             has_small_faces=any(one.unit < SMALLEST_UNIT for one in detections),
             heads={number: head.with_frame(_NO_FRAME) for number, head in heads.items()},
         )
@@ -259,7 +267,12 @@ class PeopleTracker:
         return exclude_neighbours(Head(track.face, source, parts, COARSE_GRID), track.has_mesh, meshes)
 
     def _examine(
-        self, persons: list[Person], faces: Mapping[int, Observation], heads: Mapping[int, Head], now: People
+        self,
+        persons: list[Person],
+        faces: Mapping[int, Observation],
+        heads: Mapping[int, Head],
+        now: People,
+        named: Collection[int],
     ) -> list[Person]:
         """Decide who everybody is, and what they wear. The best match of the frame chooses first."""
         persons = [one if one.track is None else _question(one, faces[one.track]) for one in persons]
@@ -270,6 +283,7 @@ class PeopleTracker:
             for index, track in tracked.items()
             if self.roster
             and index in fresh
+            and persons[index].number not in named
             and self._needs_matching(persons[index], faces[track], now.time_s)
         }
         order = list(views)
@@ -290,6 +304,11 @@ class PeopleTracker:
             known = known.decide(step, afresh=faces[track].replaced > 0)
             persons[index] = replace(persons[index], accessories=known)
         return persons
+
+    def _cast(self, person: Person, role: int) -> Person:
+        if role == person.role:
+            return person
+        return replace(person, role=role, accessories=person.accessories.adopt(self.roster[role].accessories))
 
     def _needs_matching(self, person: Person, seen: Observation, time_s: float) -> bool:
         """A face is matched until it has a role, and embedded until the model has recognized it."""

@@ -40,6 +40,8 @@ _WANDERING = 4.0
 _LARGEST_REACH = 8.0
 _SAME_HEAD = 1.5
 """Two heads are farther apart than this, even cheek to cheek."""
+_OWN_FACE = 2.0
+"""The distance from the middle of a head within which a face is its own. A profile lies at its edge."""
 
 _GONE = 0.02
 """The presence below which a person who has left is forgotten."""
@@ -67,6 +69,19 @@ class HeadPlace:
         if not is_same_size(other.unit[1], self.unit[1]):
             return math.inf
         return float(np.linalg.norm((other.centre - self.centre) / self.unit))
+
+    def find_own(self, faces: Sequence[HeadPlace]) -> int | None:
+        """The index of the face that belongs to this head, if any does."""
+        distances = [self.distance(face) for face in faces]
+        return int(np.argmin(distances)) if min(distances, default=math.inf) < _OWN_FACE else None
+
+
+@dataclass(frozen=True, eq=False)
+class NamedHead:
+    """A head in one frame, whose role the user has set."""
+
+    place: HeadPlace
+    role: int
 
 
 @dataclass(frozen=True)
@@ -177,6 +192,31 @@ def assign_heads(
             track = one.track if one.track in tracks else None
             persons.append(replace(one, track=track, presence=presence, doubt=replaced))
     return persons[:MOST_FACES]
+
+
+def name_persons(
+    persons: Sequence[Person], heads: Sequence[NamedHead], first_number: int, elapsed_s: float
+) -> tuple[list[Person], dict[int, int]]:
+    """Give each named head a person, even if it shows no face. Of two names for one head, the later wins.
+
+    Returns:
+        The persons, of whom new ones are numbered from `first_number`, and the named ones' roles by number.
+    """
+    persons, roles = list(persons), {}
+    for number, head in enumerate(heads, first_number):
+        seen = [one for one in persons if not one.unseen_s]
+        if (index := head.place.find_own([one.place for one in seen])) is not None:
+            person = seen[index]
+        else:
+            unseen = [one for one in persons if one.unseen_s]
+            if (index := head.place.find_own([one.place for one in unseen])) is None:
+                person = Person(number, head.place, unseen_s=elapsed_s, is_successor=True)
+                persons.append(person)
+            else:
+                person = replace(unseen[index], place=head.place, presence=1.0)
+                persons[persons.index(unseen[index])] = person
+        roles[person.number] = head.role
+    return persons, roles
 
 
 def _fit_to_matte(place: HeadPlace, matte: Matte, elapsed_s: float) -> tuple[HeadPlace, float]:

@@ -7,8 +7,9 @@ from dataclasses import asdict, replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
-from scenivid.engine.people.face_point import FacePoint, list_points
+from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
 from scenivid.ui.choices import Choices
+from scenivid.ui.face_picker import list_portraits
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
@@ -34,21 +35,31 @@ def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> li
     from scenivid.engine.people.face_paths import FacePlace
 
     places = [FacePlace.around(head) for _, head in survey.portraits]
-    points = [FacePoint.rounded(head.centre[0], head.centre[1], time_s) for time_s, head in survey.portraits]
+    points = list_portraits(survey)
     # A search takes a while, and the portraits' own points need none.
-    needs_search = not set(choices.face_points) <= set(map(str, points))
+    values, namings = split_namings(choices.character)
+    needs_search = bool(namings) or not set(choices.face_points) <= set(map(str, points))
     people: list[dict[str, Any]] = []
     for place, point in zip(places, points, strict=True):
         own = {
+            "character": str(point),
+            "named_by": [],
             "chosen_by": [text for text in choices.face_points if text == str(point)],
             "kept_by": [text for text in choices.keep_face or () if text == str(point)],
         }
         faces = find_faces(point.time_s) if needs_search else []
         same = (face for face in faces if place.distance(FacePoint.parse(face["point"])) < _SAME_FACE)
         people.append(next(same, own) | asdict(place) | {"point": str(point), "at": float(point.time_s)})
-    for text in list_points(None, choices.character):
+    for text in list_points(None, values):
         if not any(text in person["chosen_by"] for person in people):
             time_s = FacePoint.parse(text).time_s
             faces = find_faces(time_s)
             people += [face | {"at": float(time_s)} for face in faces if text in face["chosen_by"]][:1]
+    for value in namings:
+        naming = parse_naming(value)
+        if naming and naming.same is None and not any(value in person["named_by"] for person in people):
+            time_s = FacePoint.parse(naming.point).time_s
+            people += [
+                face | {"at": float(time_s)} for face in find_faces(time_s) if value in face["named_by"]
+            ]
     return people

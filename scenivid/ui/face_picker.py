@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.people.face_point import FacePoint, list_points
+from scenivid.engine.people.face_point import FacePoint, list_points, split_namings
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
@@ -18,66 +18,99 @@ from scenivid.perception.people_parser import people_parser
 
 if TYPE_CHECKING:
     from scenivid.engine.people.face_paths import FacePath
+    from scenivid.engine.people.named_faces import NamedFace
 
 
 def describe_faces(
     source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, survey: Survey
 ) -> list[dict[str, Any]]:
-    """Describe the faces in a frame, from left to right, and which of the settings' points mean each.
+    """Describe the faces in a frame, from left to right, who each is, and which of the points mean it.
 
     A point of `character` that is far away, or in another shot, means a face if both have the same role
-    in `survey`.
+    in `survey`. A named head is listed even if it shows no face.
 
     Raises:
         CheckpointError: the face models are missing.
-        ConfigError: one of the points has no face.
+        ConfigError: one of the points has no face, or names no character.
     """
     from scenivid.engine.people.face_paths import FaceSearch
+    from scenivid.engine.people.named_faces import find_roles
 
     extras = allow_face_models(settings)
     search = FaceSearch(source, time_s, settings.reading, extras=extras)
-    points = list_points(settings.keep_face, settings.character)
-    paths = _open_paths(source, points, settings, cache)
-    sightings = {
-        point: path.at(time_s) if point in (settings.keep_face or ()) or path.is_near(time_s) else None
-        for point, path in paths.items()
-    }
+    kept, chosen, named = _open_paths(source, settings, cache)
+    sightings = {point: path.at(time_s) for point, path in chosen.items() if path.is_near(time_s)}
     models = face_models([], extras)
     assert models is not None  # the search has loaded them
     parser = people_parser(True)
-    elsewhere = {}
-    for text in list_points(None, settings.character):
-        if sightings[text] is None:
-            survey, elsewhere[text] = survey.include(paths[text].read_appearance(models, parser))
+    survey, roles = find_roles(survey, list(chosen.values()), named, models, parser)
+    points = {roles[path]: str(path.point) for path in reversed(chosen.values())}
+    points |= {roles[face]: str(face.path.point) for face in named if face.same is None}
+    points |= dict(enumerate(map(str, list_portraits(survey))))
+
+    places = dict(search.places)
+    for face in named:
+        if (head := face.place_at(time_s)) and not any(face.is_at(time_s, one) for one in places.values()):
+            places[-1 - len(places)] = head
     faces = []
-    for number, place in sorted(search.places.items(), key=lambda item: item[1].x):
-        point = FacePoint.rounded(place.x, place.y, time_s)
-        chosen_by = [text for text, seen in sightings.items() if seen and seen.is_same_face(place)]
-        kept_by = [text for text in chosen_by if text in (settings.keep_face or ())]
-        if elsewhere:
+    for number, place in sorted(places.items(), key=lambda item: item[1].x):
+        names = [face for face in named if face.is_at(time_s, place)]
+        role = roles[names[-1]] if names else None
+        if survey.roster and not names:
             role = match_person(survey.roster, search.read_appearance(number, models, parser)).person
-            chosen_by = [*(text for text, other in elsewhere.items() if other == role), *chosen_by]
-        faces.append({**asdict(place), "point": str(point), "chosen_by": chosen_by, "kept_by": kept_by})
+        by_role = [text for text, path in chosen.items() if roles[path] == role and not sightings.get(text)]
+        by_path = [text for text, seen in sightings.items() if seen and seen.is_same_face(place)]
+        kept_by = [
+            text for text, path in kept.items() if (one := path.at(time_s)) and one.is_same_face(place)
+        ]
+        faces.append(
+            asdict(place)
+            | {
+                "point": str(FacePoint.rounded(place.x, place.y, time_s)),
+                "character": None if role is None else points[role],
+                "chosen_by": list(dict.fromkeys([*by_role, *kept_by, *by_path])),
+                "kept_by": kept_by,
+                "named_by": [face.value for face in names],
+            }
+        )
     return faces
+
+
+def list_portraits(survey: Survey) -> list[FacePoint]:
+    """A point on the best view of each surveyed person."""
+    return [FacePoint.rounded(head.centre[0], head.centre[1], time_s) for time_s, head in survey.portraits]
 
 
 def reach_chosen_faces(
     source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, deadline: float
 ) -> bool:
-    """As `FacePath.reach`, for the kept faces, and for the characters whose points are near."""
-    points = list_points(settings.keep_face, settings.character) if settings.effects.faces else []
-    paths = _open_paths(source, points, settings, cache)
-    return all(
-        path.reach(time_s, deadline)
-        for point, path in paths.items()
-        if point in (settings.keep_face or ()) or path.is_near(time_s)
-    )
+    """As `FacePath.reach`, for the kept faces, the named ones of that shot, and the characters nearby."""
+    if not settings.effects.faces:
+        return True
+    kept, chosen, named = _open_paths(source, settings, cache)
+    paths = [*kept.values(), *(path for path in chosen.values() if path.is_near(time_s))]
+    paths += [face.path for face in named if face.path.is_in_shot(time_s)]
+    return all(path.reach(time_s, deadline) for path in paths)
 
 
 def _open_paths(
-    source: Path, points: list[str], settings: StylizeSettings, cache: ModelCache
-) -> dict[str, FacePath]:
-    extras = allow_face_models(settings)
-    return {
-        one: cache.face_path(source, FacePoint.parse(one), settings.reading, None, extras) for one in points
-    }
+    source: Path, settings: StylizeSettings, cache: ModelCache
+) -> tuple[dict[str, FacePath], dict[str, FacePath], list[NamedFace]]:
+    """The paths of the kept faces and of those with choices, by their points, and the named faces."""
+    if not list_points(settings.keep_face, settings.character):
+        return {}, {}, []
+    from scenivid.engine.people.named_faces import locate_named_faces, open_chosen_path
+
+    def open_path(point: str, follows_head: bool) -> FacePath:
+        extras = allow_face_models(settings)
+        return cache.face_path(
+            source, FacePoint.parse(point), settings.reading, None, extras, follows_head=follows_head
+        )
+
+    named = locate_named_faces(settings.character, open_path)
+    chosen = list_points(None, split_namings(settings.character)[0])
+    return (
+        {point: open_path(point, False) for point in settings.keep_face or ()},
+        {point: open_chosen_path(point, named, open_path) for point in chosen},
+        named,
+    )

@@ -18,7 +18,7 @@ import numpy as np
 
 from scenivid.anime.survey import Survey
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.people.face_point import list_points
+from scenivid.engine.people.face_point import list_points, split_namings
 from scenivid.engine.preview.footage import open_at
 from scenivid.engine.preview.lead_in import LeadIn
 from scenivid.engine.resume.model_files import allow_face_models
@@ -199,9 +199,13 @@ class StillRenderer:
             return stylize_frame(clip, settings, self._models, None, aspect, reader, shot, source.still)
 
     def faces(
-        self, source: SourceFile, at: float, choices: Choices, files: Files = NO_FILES
+        self, source: SourceFile, at: float, choices: Choices, files: Files = NO_FILES, identify: bool = False
     ) -> list[dict[str, Any]]:
-        """As `describe_faces`, for the frame at `at` seconds. It gives way to previews."""
+        """As `describe_faces`, for the frame at `at` seconds. It gives way to previews.
+
+        Args:
+            identify: wait for the survey, even if no point of `choices.character` needs it.
+        """
         drawn = replace(choices, faces="anime").settings(self._device, files, source.path)
         settings = replace(drawn, face_strength=1.0)
         if settings.style == PAINTED:  # the keyframes needn't have been propagated
@@ -209,7 +213,7 @@ class StillRenderer:
         self._download_models(settings)
         with self._lock.hold(), _without_folders({"source": source.path}):
             time_s = _time_of(self._frame(source, at, LONG_SIDE, settings), source)
-        survey = None if list_points(None, choices.character) else Survey()
+        survey = None if identify or list_points(None, choices.character) else Survey()
         while survey is None:
             survey = self._advance_survey(source, settings)
         return self._find_faces(source, settings, survey, time_s)
@@ -335,7 +339,8 @@ class StillRenderer:
     ) -> list[dict[str, Any]]:
         """As `describe_faces`, but the chosen faces are first tracked to the frame in slices of time."""
         # Paths that evict each other from the cache would begin again in every slice.
-        too_many = len(list_points(settings.keep_face, settings.character)) > _CACHED_STYLES
+        points = list_points(settings.keep_face, settings.character)
+        too_many = len(points) + len(split_namings(settings.character)[1]) > _CACHED_STYLES
         while not self._is_closed:
             with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
                 if too_many or self._reach_faces(source, time_s, settings, time.monotonic() + _FACES_SLICE_S):

@@ -5,6 +5,7 @@ import re
 from dataclasses import replace
 from fractions import Fraction
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -16,9 +17,12 @@ from scenivid.anime.paints.palette import Complexion
 from scenivid.cli import main
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session, stylize
+from scenivid.engine.people import head_paths
+from scenivid.engine.people.face_paths import FaceSearch
 from scenivid.engine.people.face_point import parse_character
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import HAIR, MOUTH, people_parser
+from scenivid.perception.people_tracker import PeopleTracker
 from scenivid.stages.persons.stage import FollowPersons
 from scenivid.stages.shots import SegmentLengths
 from scenivid.ui.choices import Choices
@@ -207,3 +211,49 @@ def test_a_preview_has_the_cast_and_the_edit_of_another_shot(dialogue, drawn, tm
     assert characters[11].choices == CharacterChoices(hair=(0, 1, 0)) and characters[11].designs == designs
     assert abs(paints[11] - colours).max() < 4
     assert (same["chosen_by"], same["kept_by"], other["chosen_by"]) == ([point], [], [])
+
+
+def test_a_named_face_has_that_characters_paints_in_a_run_and_in_the_web_ui(dialogue, drawn, tmp_path):
+    characters, paints = drawn
+    point, name = "50%,50%@0", "50%,50%@1.6:is=50%,50%@0"
+    choices = Choices(style="anime", sky="keep", character=(f"{point}:hair=#00C000", name))
+    stylize(dialogue, tmp_path / "out.mkv", replace(SETTINGS, character=choices.character))
+    assert [frame for frame in range(20) if paints[frame][1, 1] > 150] == [*range(5), *range(10, 20)]
+    assert np.array_equal(characters[17].traits.iris, characters[0].traits.iris)
+    colours = paints.pop(17)
+    source, stills = SourceFile.from_info("", dialogue, cached_probe(dialogue)), StillRenderer("cpu")
+    try:
+        assert stills.still("", source, 1.7, choices, wait_s=600).lead_in == 1
+        (first,), (second,), (named,) = (stills.faces(source, at, choices) for at in (0.1, 0.6, 1.7))
+        people = stills.cast(source, Choices(style="anime"), {})
+    finally:
+        stills.close()
+    assert abs(paints[17] - colours).max() < 4
+    assert (named["character"], named["chosen_by"], named["named_by"]) == (
+        first["character"],
+        [point],
+        [name],
+    )
+    assert {first["character"], second["character"]} == {person["point"] for person in people}
+
+
+def test_a_named_head_gets_its_hair_although_no_face_is_found(dialogue, drawn, tmp_path, monkeypatch):
+    search = PeopleTracker.track
+
+    def miss_second_shot(tracker, before, source, time_s, motion, matte, handover, overlays, found, *rest):
+        found = [] if time_s > 0.45 and found is None else found
+        return search(tracker, before, source, time_s, motion, matte, handover, overlays, found, *rest)
+
+    monkeypatch.setattr(PeopleTracker, "track", miss_second_shot)
+    monkeypatch.setattr(
+        FaceSearch, "find_face", lambda search, point: None if point.time_s else min(search.places)
+    )
+    monkeypatch.setattr(head_paths, "_find_track", lambda frame, head: None)
+    monkeypatch.setattr(Faces, "__call__", lambda layer, scene: None)
+    character = ["50%,50%@0:hair=#00C000", "50%,45%@1.2:is=50%,50%@0"]
+    excerpt = replace(SETTINGS, character=character, start=Fraction(1), duration=Fraction(1, 2))
+    stylize(dialogue, tmp_path / "out.mkv", excerpt)
+    with av.open(str(tmp_path / "out.mkv")) as file:
+        frames = np.array([frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)], int)
+    is_green = frames[..., 1] - frames[..., [0, 2]].max(-1) > 50
+    assert is_green.mean((1, 2)).min() > 0.05

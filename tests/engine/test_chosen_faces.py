@@ -25,7 +25,7 @@ from scenivid.perception.faces.chosen_face import TrackedFrame
 from scenivid.perception.faces.identity import Likeness
 from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_tracker import People, PeopleTracker
-from scenivid.perception.person import HeadPlace, Person
+from scenivid.perception.person import HeadPlace, Person, name_persons
 from scenivid.stages.shots import SegmentLengths
 
 RED, GREEN = 0, 1
@@ -82,18 +82,17 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
     write_clip(tmp_path / "in.mkv")
     seen = {}
 
-    def track(tracker, before, canvas, *_):
-        discs = find_discs(canvas)
-        return People(
-            tuple(
-                Person(
-                    one.colour,
-                    HeadPlace.of(one.face, canvas.size),
-                    role=match_person(tracker.roster, one.appearance).person,
-                )
-                for one in discs
+    def track(tracker, before, canvas, *arguments):
+        persons = [
+            Person(
+                one.colour,
+                HeadPlace.of(one.face, canvas.size),
+                role=match_person(tracker.roster, one.appearance).person,
             )
-        )
+            for one in find_discs(canvas)
+        ]
+        persons, roles = name_persons(persons, arguments[-1], 2, 0.1)
+        return People(tuple(replace(one, role=roles.get(one.number, one.role)) for one in persons))
 
     def read_appearance(search, number, models, parser):
         return next(one.appearance for one in search._tracks if one.number == number)
@@ -265,6 +264,72 @@ def test_real_faces_and_single_frames_need_no_survey(drawn, surveyed, tmp_path):
     write_clip(tmp_path / "in.mkv", frames=1)
     drawn(overwrite=True)
     assert not surveyed
+
+
+SHARP_GREEN = "50%,75%@0:design=sharp"
+
+
+def list_frames(chosen, colour, design):
+    return [index for index in range(18) if chosen[index, colour].design == design]
+
+
+@pytest.mark.parametrize("render", [stop_and_resume, partial(stylize_in_parts, pool=InlinePool())])
+def test_a_named_face_is_that_character_in_its_shot_only(drawn, chosen, monkeypatch, render):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
+    drawn(character=[SHARP_GREEN, "12%,25%:design=round", "50%,25%@10f:is=50%,75%@0:01.7"], render=render)
+    assert list_frames(chosen, RED, "sharp") == [*range(*CUTS)]
+    assert list_frames(chosen, RED, "round") == [0, 1, 2, 15, 16, 17]
+    assert list_frames(chosen, GREEN, "sharp") == [*range(18)]
+
+
+def test_somebody_else_gets_only_their_own_choices(drawn, chosen):
+    drawn(character=[f"{SHARP_GREEN},beard=full", "50%,75%@1:is=other", "50%,75%@0.5:design=round"])
+    assert {chosen[index, GREEN] for index in range(*CUTS)} == {CharacterChoices(design="round")}
+    assert list_frames(chosen, GREEN, "sharp") == [0, 1, 2, 15, 16, 17]
+
+
+def test_a_name_in_an_entry_takes_the_time_of_that_entry(drawn, chosen):
+    drawn(character=SHARP_GREEN, shots=[{"at": "1.6", "character": "72%,25%:is=50%,75%"}])
+    assert list_frames(chosen, RED, "sharp") == [15, 16, 17]
+
+
+def test_an_update_renders_the_shots_that_a_name_reaches(drawn, chosen, tmp_path):
+    def update(*names):
+        seen, _ = drawn(character=[SHARP_GREEN, *names], update=True, codec="ffv1")
+        return sorted(seen)
+
+    middle, last = "50%,25%@1:is=50%,75%@1.6", "50%,75%@1.7:is=other"
+    assert update() == [*range(18)]
+    assert update(middle) == [*range(*CUTS)]
+    assert update(middle) == []
+    assert update(middle, last) == [*range(3, 18)]  # the red disc follows the person whom it names
+    assert list_frames(chosen, RED, "sharp") == []
+    assert update(last) == [*range(*CUTS)]
+    assert update(last, "50%,75%@0.1:is=other") == [*range(18)]  # the point of the choices is another's
+
+
+def test_a_name_is_not_tracked_for_another_shot(drawn, monkeypatch):
+    monkeypatch.setattr(face_paths.FaceSearch, "walk", lambda *_: pytest.fail("it was tracked"))
+    drawn(character="50%,25%@1:is=other", start=Fraction(16, 10))
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("5%,90%@1:is=other", "no face at that point"),
+        ("50%,25%@1:is=5%,90%@1", "no face at that point"),
+        ("50%,25%@1:is=50%,75%@1", "none of the characters"),
+        ("50%,25%@1:is=2", "a value of its own"),
+        ("50%,25%@1:is=other,hair=teal", "a value of its own"),
+        ("50%,25%@1:hair=teal,is=other", "a value of its own"),
+        ("is=other", "a value of its own"),
+        ("a.mp4:50%,25%@1:is=other", "can't name a file"),
+    ],
+)
+def test_a_wrong_name_is_refused_before_any_output(drawn, tmp_path, text, message):
+    with pytest.raises(ConfigError, match=f"^(--)?character.*{message}"):
+        drawn(character=text)
+    assert not (tmp_path / "out.mkv").exists()
 
 
 def test_a_kept_face_gets_no_choices(drawn, chosen):

@@ -45,7 +45,7 @@ class Cast:
     looks: Mapping[int, Mapping[str, int]] = field(default_factory=dict)
     """By the number of each person who has `Looks`, the index of the current one for each trait."""
     restyled: tuple[int, ...] = ()
-    """The numbers of those whose look has changed since the previous frame."""
+    """The numbers of those whose look, or whose named role, has changed since the previous frame."""
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)

@@ -15,12 +15,15 @@ from scenivid.perception.faces.cover import Cover
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.matte import Matte
+from scenivid.perception.person import HeadPlace
 
 _RADIUS = np.hypot(*(np.indices((CROP_PX, CROP_PX)) - (CROP_PX - 1) / 2)) * CROP_UNITS / CROP_PX
 """Each pixel's distance from the middle of a crop, in head units."""
 _FACE = _RADIUS < 0.9
 _AROUND_FACE = (_RADIUS > 1.0) & (np.indices(_RADIUS.shape)[0] < 0.7 * CROP_PX)
 """Where hair is measured. A beard lies below that."""
+_WHOLE_HEAD = 2.5
+"""The radius, in head units, within which the hair of a head without a face is measured."""
 _LIT = (0.4, 0.85)
 """The quantiles of luma between which colours are averaged: above the shadows and below the highlights."""
 _LEAST_SKIN = 0.2
@@ -89,6 +92,22 @@ def measure_head(head: Head, matte: Matte) -> FilmedHead | None:
     ]
     hair_shows = ramp(hair[_AROUND_FACE].mean(), *_SOME_HAIR)
     return FilmedHead(face, crop, np.array(filmed), hair_shows, cover.share, covered_crop)
+
+
+def measure_hair(place: HeadPlace, rgb: Array, matte: Matte) -> tuple[Array, float]:
+    """The filmed colour of the hair on a head that shows no face, and `FilmedHead.hair_shows`.
+
+    Args:
+        rgb: the frame on the grid of the matte, [3, h, w].
+    """
+    x, y = (
+        (np.arange(side) + 0.5 - middle * side) / (unit * side)
+        for side, middle, unit in zip(matte.size[::-1], place.centre, place.unit, strict=True)
+    )
+    radii = np.hypot(x, y[:, None])
+    is_head = radii <= max(_WHOLE_HEAD, radii.min())
+    hair = matte.hair[is_head]
+    return _average_lit(rgb[:, is_head].T, hair), ramp(hair.mean(), *_SOME_HAIR)
 
 
 def _average_lit(colours: Array, matte: Array) -> Array:

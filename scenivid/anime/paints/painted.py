@@ -29,7 +29,7 @@ class PersonPaints:
     place: HeadPlace
     colours: PersonColours
     views: float
-    """The number of estimates that `colours` averages."""
+    """The number of estimates that `colours` averages; 0 for a named head that has shown no face."""
     target: Swatches
     """From the latest view of the face."""
     swatches: Swatches

@@ -10,7 +10,7 @@ import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
-from scenivid.anime.paints.heads import FilmedHead, measure_head
+from scenivid.anime.paints.heads import FilmedHead, measure_hair, measure_head
 from scenivid.anime.paints.lit_skin import measure_lit_skin
 from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PersonPaints
@@ -21,7 +21,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
-from scenivid.perception.faces.colours import PersonColours
+from scenivid.perception.faces.colours import TONES, Hair, PersonColours, skin_colour
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace, Person
@@ -137,7 +137,11 @@ class PaintMixer:
         return state, state
 
     def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
-        persons = {number: _adopt(one, cast, number, frame) for number, one in previewed.persons.items()}
+        persons = {
+            number: _adopt(one, cast, number, frame)
+            for number, one in previewed.persons.items()
+            if number not in cast.restyled
+        }
         return self._add_at_once(persons, cast, frame)
 
     def _add_at_once(self, persons: dict[int, PersonPaints], cast: Cast, frame: SourceFrame) -> PaintState:
@@ -198,8 +202,14 @@ class PaintMixer:
     def _measure(
         self, known: Mapping[int, PersonPaints], cast: Cast, frame: SourceFrame, only_new: bool = False
     ) -> dict[int, PersonPaints]:
-        """The persons whose faces this frame shows."""
-        return {
+        """The persons whose faces this frame shows, and the named ones whose faces were never measured."""
+        faceless = {
+            person.number: self._observe_hair(known.get(person.number), person, cast, frame)
+            for person in cast.people.persons
+            if person.unseen_s and person.number in cast.people.named
+            if person.number not in known or not (only_new or known[person.number].views)
+        }
+        return faceless | {
             person.number: self._observe(
                 known.get(person.number),
                 frame.add_lit_skin(head, person, cast.people.persons),
@@ -237,7 +247,25 @@ class PaintMixer:
             target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
+        if known is not None and not known.views:  # its skin was only assumed
+            swatches = replace(target, presence=swatches.presence, opacity=swatches.opacity)
         return PersonPaints(place, colours, views, target, swatches)
+
+    def _observe_hair(
+        self, known: PersonPaints | None, person: Person, cast: Cast, frame: SourceFrame
+    ) -> PersonPaints:
+        """Paint only the hair. The skin, which tells the light, is assumed to be as well lit as the scene."""
+        hair, hair_shows = measure_hair(person.place, frame.rgb, frame.matte)
+        complexion = cast.role(person.number).complexion
+        tone = complexion.tone if complexion else float(np.mean(TONES))
+        skin = skin_colour(tone) * frame.light.daylight / frame.light.gain
+        colours = PersonColours(tone, 0.0, np.zeros(len(Hair)))
+        automatic = self.automatic and complexion is not None and complexion.hair is not None
+        choices = cast.choices[person.number] or CharacterChoices()
+        target = mix_paints(np.array([skin, hair]), colours, frame.light, choices, automatic, complexion)
+        target = replace(target, opacity=target.opacity * (0, hair_shows), underexposure=np.zeros(1))
+        swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
+        return PersonPaints(person.place, colours, 0.0, target, swatches)
 
 
 def _adopt(person: PersonPaints, cast: Cast, number: int, frame: SourceFrame) -> PersonPaints:

@@ -2,28 +2,36 @@
 
 A `--character` applies to the faces with the role of the face at its point. Its `FacePath` decides only where
 the roles can't, since tracking takes about as long as rendering. `--keep-face` always follows its path, and
-never leaves its shot, because a wrong match would show a real face.
+never leaves its shot, because a wrong match would show a real face. A value with `is=` sets a role
+instead; see `named_faces`.
 """
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from functools import reduce
+from functools import partial, reduce
 from operator import or_
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.survey import Survey
 from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
-from scenivid.engine.people.face_point import FILE_NEEDS_ONE_CAST, FacePoint, parse_character, split_file
+from scenivid.engine.people.face_point import (
+    FILE_NEEDS_ONE_CAST,
+    FacePoint,
+    parse_character,
+    split_file,
+    split_namings,
+)
+from scenivid.engine.people.named_faces import NamedFace, find_roles, locate_named_faces, open_chosen_path
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.errors import ConfigError
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
-from scenivid.perception.person import Person
+from scenivid.perception.person import NamedHead, Person
 from scenivid.video.container import is_pipe
 
 _ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it may lose these choices"}
@@ -36,8 +44,6 @@ class _Target:
 
     option: str
     path: FacePath
-    origin_s: Fraction
-    """The `Scene.time_s` of the source's first frame."""
     role: int | None = None
     """Set by `assign_roles`. A kept face has none."""
 
@@ -58,6 +64,10 @@ class ChosenFaces:
     kept: Sequence[_Target]
     everyone: CharacterChoices
     characters: Sequence[tuple[_Target | _Guest, CharacterChoices]]
+    named: Mapping[NamedFace, int | None]
+    """With their roles, which `assign_roles` sets."""
+    origin_s: Fraction
+    """The `Scene.time_s` of the source's first frame."""
     notes: list[str]
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -71,7 +81,7 @@ class ChosenFaces:
         """
         settings, reader = request.settings, request.origin or request.reader
 
-        def target(option: str, text: str) -> _Target:
+        def open_path(option: str, text: str, follows_head: bool = False) -> FacePath:
             if reader is None or is_pipe(reader.info.path):
                 raise ConfigError(
                     f"{option} {text} needs a file as the source, because it reads the shot twice"
@@ -79,41 +89,61 @@ class ChosenFaces:
             point = FacePoint.parse(text, settings.start)
             try:
                 extras = allow_face_models(settings)
-                path = request.model_cache.face_path(
-                    reader.info.path, point, request.reading, settings.lut, extras, request.cut_edits
+                return request.model_cache.face_path(
+                    reader.info.path,
+                    point,
+                    request.reading,
+                    settings.lut,
+                    extras,
+                    request.cut_edits,
+                    follows_head,
                 )
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc
-            return _Target(option, path, reader.info.start)
 
-        kept = [target("--keep-face", point) for point in settings.keep_face or ()]
+        kept = [_Target("--keep-face", open_path("--keep-face", point)) for point in settings.keep_face or ()]
+        open_character = partial(open_path, "--character")
+        named = locate_named_faces(settings.character, open_character)
         everyone = CharacterChoices()
         characters: list[tuple[_Target | _Guest, CharacterChoices]] = []
-        for point, choices in map(parse_character, settings.character or ()):
+        for point, choices in map(parse_character, split_namings(settings.character)[0]):
             if point is None:
                 everyone |= choices
             elif split_file(point)[0] is None:
-                characters.append((target("--character", point), choices))
+                path = open_chosen_path(point, named, open_character)
+                characters.append((_Target("--character", path), choices))
             elif lineup := request.lineup:
                 characters.append((_Guest(lineup.points[point]), choices))
             else:
                 raise ConfigError(f"--character {point}: {FILE_NEEDS_ONE_CAST}")
-        return cls(kept, everyone, characters, request.notes)
+        origin_s = reader.info.start if reader else Fraction(0)
+        return cls(kept, everyone, characters, dict.fromkeys(named), origin_s, request.notes)
 
     def assign_roles(
         self, survey: Survey, models: PeopleModels, parser: Parser
     ) -> tuple[ChosenFaces, Survey]:
         """Find each character's person in a survey, and add the characters that it has missed."""
+        points = [target.path for target, _ in self.characters if isinstance(target, _Target)]
+        survey, roles = find_roles(survey, points, list(self.named), models, parser)
         characters = []
         for target, choices in self.characters:
             if isinstance(target, _Target):
-                survey, role = survey.include(target.path.read_appearance(models, parser))
+                role = roles[target.path]
             elif target.name in survey.names:
                 role = survey.names.index(target.name)
             else:
                 continue
             characters.append((replace(target, role=role), choices))
-        return replace(self, characters=characters), survey
+        return replace(self, characters=characters, named={face: roles[face] for face in self.named}), survey
+
+    def name_heads(self, pts: Fraction) -> list[NamedHead]:
+        """The heads in the frame with this timestamp whose roles the user has set."""
+        with self._lock:
+            return [
+                NamedHead(place.head, role)
+                for face, role in self.named.items()
+                if role is not None and (place := face.place_at(pts - self.origin_s))
+            ]
 
     def choose_for_role(self, role: int) -> CharacterChoices:
         """The choices for a person, outside the shots of the points."""
@@ -147,7 +177,7 @@ class ChosenFaces:
         if self._is_contested(target):
             return True
         is_alone = [one.role for one in everybody] == [target.role]
-        return not is_alone and target.path.is_near(pts - target.origin_s)
+        return not is_alone and target.path.is_near(pts - self.origin_s)
 
     def _is_contested(self, target: _Target) -> bool:
         return sum(other.role == target.role for other, _ in self.characters) > 1
@@ -161,7 +191,7 @@ class ChosenFaces:
 
     def _find(self, target: _Target, pts: Fraction) -> Sighting | None:
         """The face in this frame, with a note if it was lost within its shot."""
-        time_s = pts - target.origin_s
+        time_s = pts - self.origin_s
         with self._lock:
             if loss := target.path.describe_loss(time_s):
                 note = (

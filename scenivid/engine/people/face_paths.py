@@ -10,13 +10,15 @@ import logging
 import time
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from functools import partial
 from itertools import chain, count, pairwise
 from math import hypot, inf
 from pathlib import Path
+
+import numpy as np
 
 from scenivid.effects.layers import face_models
 from scenivid.engine.people.face_point import FacePoint
@@ -29,6 +31,7 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.machine.times import ROUNDING_S
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.chosen_face import ChosenFace, TrackedFrame
@@ -91,6 +94,10 @@ class FacePlace:
     def around(cls, head: HeadPlace) -> FacePlace:
         return cls(*head.centre.tolist(), *(_RADIUS * head.unit).tolist())
 
+    @property
+    def head(self) -> HeadPlace:
+        return HeadPlace(np.array([self.x, self.y]), np.array([self.radius_x, self.radius_y]) / _RADIUS)
+
     def distance(self, point: FacePlace | FacePoint) -> float:
         """From the centre, in radii."""
         return hypot((point.x - self.x) / self.radius_x, (point.y - self.y) / self.radius_y)
@@ -129,6 +136,18 @@ class Sighting:
         share = float((self.time_s - first.time_s) / (last.time_s - first.time_s or 1))
         pairs = zip(astuple(first.place), astuple(last.place), strict=True)
         return replace(self, place=FacePlace(*(start + share * (end - start) for start, end in pairs)))
+
+
+@dataclass(frozen=True, eq=False)
+class Step:
+    """One frame on the way through a shot."""
+
+    time_s: Fraction
+    frame: TrackedFrame
+    motion: PlaneMotion | None
+    """Leads to the frame of the previous step."""
+    is_transition: bool
+    """Whether a dissolve or a wipe ends here."""
 
 
 class FaceSearch:
@@ -171,6 +190,29 @@ class FaceSearch:
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
         self.places = {track.number: FacePlace.of(track.face, canvas.size) for track in self._tracks}
 
+    @property
+    def frame(self) -> TrackedFrame:
+        """The other faces are tracked too, so that one that crosses a chosen face isn't taken for it."""
+        canvas = Canvas.of(self._frame)
+        return TrackedFrame(self._models, people_parser(True), canvas, self._tracks, float(self.time_s))
+
+    def find_face(self, point: FacePoint) -> int | None:
+        """The number of the face that a point selects, if any."""
+        distances = {number: place.distance(point) for number, place in self.places.items()}
+        is_near = min(distances.values(), default=inf) <= _POINT_REACH
+        return min(distances, key=distances.__getitem__) if is_near else None
+
+    def refuse(self, point: FacePoint) -> ConfigError:
+        """The error for a point that selects nobody."""
+        others = "; ".join(f"{place.x:.0%},{place.y:.0%}" for place in self.places.values())
+        advice = f"that frame has faces at {others}" if others else "add the @TIME of a frame that shows it"
+        return ConfigError(f"{point}: there is no face at that point; {advice}")
+
+    def is_in_shot(self, time_s: Fraction) -> bool:
+        """Whether no cut lies between this frame and the one that begins at that time."""
+        first, last = sorted(self._index_of(self._info.start + one) for one in (self.time_s, time_s))
+        return not self._cuts.separate(first, last)
+
     def read_appearance(self, number: int, models: PeopleModels, parser: Parser) -> Appearance:
         """What a face is matched to the people of the whole video by."""
         track = next(one for one in self._tracks if one.number == number)
@@ -209,16 +251,22 @@ class FaceSearch:
 
     def _track(self, number: int, direction: int) -> Iterator[tuple[Fraction, ChosenFace, TrackedFrame]]:
         """Look for a face in each further frame of its shot."""
-        canvas = Canvas.of(self._frame)
-        first = _flow_planes(canvas)
+        track = next(one for one in self._tracks if one.number == number)
+        frame = self.frame
+        chosen = ChosenFace(track, Identity.of(frame.view(track)))
+        chosen.find(frame)
+        for step in self.walk(direction, lambda: chosen.verdict is Verdict.SAME):
+            if chosen.find(step.frame) is None and step.is_transition:
+                return
+            yield step.time_s, chosen, step.frame
+
+    def walk(self, direction: int, is_found: Callable[[], bool]) -> Iterator[Step]:
+        """Track all faces up to a cut. Unless the wanted one `is_found`, each frame is searched in full."""
+        frame = self.frame
+        first = _flow_planes(frame.source)
         flow = MotionAnalyser(first.luma.shape[0], first.luma.shape[1], "dis", Effort.BRISK)
         flow.step(first, True)
         shot = ShotEnd(thumbnail(self._frame.array[0]))
-        # The other faces are tracked too, so that one that crosses it isn't taken for it.
-        frame = TrackedFrame(self._models, people_parser(True), canvas, self._tracks, float(self.time_s))
-        track = next(one for one in frame.tracks if one.number == number)
-        chosen = ChosenFace(track, Identity.of(frame.view(track)))
-        chosen.find(frame)
         pairs = pairwise(chain([self._frame], self._frames(direction)))
         for frames, (previous, clip) in enumerate(pairs, 1):
             time_s = clip.pts[0] - self._info.start
@@ -228,13 +276,11 @@ class FaceSearch:
             if ending == "cut" or self._cuts.edits.get(later):
                 return
             canvas = Canvas.of(clip)
-            tracker = FaceTracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
-            detections = search_frame(self._models, canvas, frames if chosen.verdict is Verdict.SAME else 0)
-            tracks = tracker.follow(frame.tracks, detections)
+            motion = flow.step(_flow_planes(canvas), False)
+            detections = search_frame(self._models, canvas, frames if is_found() else 0)
+            tracks = FaceTracker(self._models, canvas, motion, 1.0).follow(frame.tracks, detections)
             frame = replace(frame, source=canvas, tracks=tracks, time_s=float(time_s))
-            if chosen.find(frame) is None and ending == "transition":
-                return
-            yield time_s, chosen, frame
+            yield Step(time_s, frame, motion, ending == "transition")
 
     def _frames(self, direction: int) -> Iterator[Clip]:
         """No reader stays open between two frames, because the iterator may be left unfinished."""
@@ -288,19 +334,23 @@ class FacePath:
             search = FaceSearch(source, point.time_s, reading, lut, extras, cut_edits)
         except InputError as exc:
             raise ConfigError(f"{point}: {exc}") from exc
-        distances = {number: place.distance(point) for number, place in search.places.items()}
-        if min(distances.values(), default=inf) > _POINT_REACH:
-            others = "; ".join(f"{place.x:.0%},{place.y:.0%}" for place in search.places.values())
-            advice = (
-                f"that frame has faces at {others}" if others else "add the @TIME of a frame that shows it"
-            )
-            raise ConfigError(f"{point}: there is no face at that point; {advice}")
-        number = min(distances, key=distances.__getitem__)
         self.point = point
-        self.read_appearance = partial(search.read_appearance, number)
-        self._sightings = deque([Sighting(search.time_s, search.places[number])])
-        self._earlier = search.follow(number, -1)
-        self._later = search.follow(number, 1)
+        self._search = search
+        place, self._earlier, self._later = self._select(search)
+        self.origin = Sighting(search.time_s, place)
+        """The face in the frame of the point."""
+        self._sightings = deque([self.origin])
+
+    def read_appearance(self, models: PeopleModels, parser: Parser) -> Appearance:
+        """As in `FaceSearch`, for the face at the point."""
+        number = self._search.find_face(self.point)
+        assert number is not None
+        return self._search.read_appearance(number, models, parser)
+
+    def is_in_shot(self, time_s: Fraction) -> bool:
+        """Whether a frame is in the shot of the point. This tracks nothing."""
+        is_tracked = self._sightings[0].time_s <= time_s <= self._sightings[-1].time_s
+        return is_tracked or self._search.is_in_shot(time_s)
 
     def is_near(self, time_s: Fraction) -> bool:
         """Whether a frame is reached quickly."""
@@ -342,6 +392,12 @@ class FacePath:
         if seen.doubted_s is not None:
             return f"the face may be somebody else's {side} {float(seen.doubted_s):.2f} s"
         return None if seen.lost_s is None else f"the face is out of sight {side} {float(seen.lost_s):.2f} s"
+
+    def _select(self, search: FaceSearch) -> tuple[FacePlace, Iterator[Sighting], Iterator[Sighting]]:
+        """The face at the point, and its sightings in earlier and in later frames."""
+        if (number := search.find_face(self.point)) is None:
+            raise search.refuse(self.point)
+        return search.places[number], search.follow(number, -1), search.follow(number, 1)
 
 
 def tracking_size(info: VideoInfo) -> tuple[int, int]:

@@ -18,6 +18,9 @@ _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
 _POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+[sf]?))?")
 FRAME_AFTER_AT = re.compile(r"(?<=@)(?:\d+f|\d+(?::\d+){3})(?=:[^\d]|$)")
 _FILE_AND_POINT = re.compile(rf"(.+):({_NUMBER}%, ?{_NUMBER}%.*)", re.DOTALL)
+_NAMING = re.compile(r"(?:(.*)[:,])?\s*is\s*=(.*)", re.DOTALL | re.IGNORECASE)
+_UNTIMED = re.compile(r"(?<=\d%)(?=:|$)")
+_NAMING_FORM = "a value of its own, such as 40%,30%@7:is=62%,35%@1:05 or 40%,30%@7:is=other"
 FILE_NEEDS_ONE_CAST = "a point can name its file only in `scenivid batch --one-cast`"
 
 
@@ -51,8 +54,45 @@ class FacePoint:
         return f"{100 * self.x:g}%,{100 * self.y:g}%@{float(self.time_s):.10g}"
 
 
+@dataclass(frozen=True)
+class Naming:
+    """A value of `--character` that says who a face is."""
+
+    point: str
+    same: str | None
+    """A point on a face of that character; None for somebody else."""
+
+
+def parse_naming(text: str) -> Naming | None:
+    """Read `POINT:is=POINT` or `POINT:is=other`, or raise `ConfigError`; None for a value without `is`."""
+    name, value = split_file(text)
+    if not (match := _NAMING.fullmatch(value)):
+        return None
+    if name is not None:
+        raise ConfigError(f"is= can't name a file: pass it to `scenivid stylize {name}`")
+    point, same = match[1] or "", match[2].strip()
+    naming = Naming(point, None if same.lower() == "other" else same)
+    try:
+        _split_point(point)
+        _split_point(point if naming.same is None else same)
+    except ConfigError as exc:
+        raise ConfigError(f"is= needs {_NAMING_FORM}; got {text!r}") from exc
+    return naming
+
+
+def split_namings(character: Sequence[str] | None) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """The values of `--character` that make choices, and those that name a face."""
+    namings = tuple(filter(parse_naming, character or ()))
+    return tuple(value for value in character or () if value not in namings), namings
+
+
 def parse_character(text: str) -> tuple[str | None, CharacterChoices]:
-    """Split `[[FILE:]X%,Y%[@TIME]:]KEY=VALUE,...` into any point and its choices, or raise `ConfigError`."""
+    """Split `[[FILE:]X%,Y%[@TIME]:]KEY=VALUE,...` into any point and its choices, or raise `ConfigError`.
+
+    A `Naming` makes no choices.
+    """
+    if naming := parse_naming(text):
+        return naming.point, CharacterChoices()
     point, colon, pairs = text.rpartition(":")
     _, place = split_file(point)
     if not colon or "=" in place or "=" not in pairs:
@@ -70,6 +110,11 @@ def split_file(text: str) -> tuple[str | None, str]:
 def list_points(keep_face: Sequence[str] | None, character: Sequence[str] | None) -> list[str]:
     """The points in the values of both options, whose faces must be tracked."""
     return [*(keep_face or ()), *(point for point, _ in map(parse_character, character or ()) if point)]
+
+
+def add_time(value: str, time: str) -> str:
+    """Give each point of a value this time, unless it has one."""
+    return _UNTIMED.sub(f"@{time}", value)
 
 
 def resolve_points(values: Sequence[str] | None, clock: FrameClock) -> tuple[str, ...]:

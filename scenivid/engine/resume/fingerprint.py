@@ -11,6 +11,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.people.face_point import split_namings
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.settings import StylizeSettings, field_values, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
@@ -46,6 +47,8 @@ _IGNORED_SETTINGS = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
+LOCAL_SETTINGS = ("named_faces",)
+"""Stored settings that change only some shots; see `shots.local_inputs`."""
 _INPUT_SETTINGS = ("mask", "painted_film", "shots")
 """Settings that hold results of `identify_input`."""
 _BLOCK_BYTES = 2**18
@@ -62,6 +65,7 @@ _CHANGE_MESSAGES = {
     "textures": "the style's textures have changed",
     "cast": "--one-cast or its characters have changed",
     "shots": "the entries of --shots have changed",
+    "named_faces": "the faces that --character names with is= have changed",
     "mask": "the mask has changed",
     "painted_film": "the stylized frames have changed",
 }
@@ -194,6 +198,10 @@ def stored_settings(
         values["order"] = "auto"  # it has no effect, as for the videos of a batch
     if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
         values["onnx_output_range"] = settings.onnx.output_range
+    choices, namings = split_namings(settings.character)
+    values["character"] = choices or None
+    if namings:
+        values["named_faces"] = namings
     if cast:
         values["cast"] = cast
     stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
@@ -201,8 +209,9 @@ def stored_settings(
 
 
 def digest_look(stored: Mapping[str, Any]) -> str:
-    """Digest those of the `Fingerprint.settings` that determine the frames of a shot without an entry."""
-    return digest_json({name: value for name, value in stored.items() if name not in ("shots", "audio")})
+    """Digest those of the `Fingerprint.settings` that determine the frames of every shot without an entry."""
+    ignored = "shots", "audio", *LOCAL_SETTINGS
+    return digest_json({name: value for name, value in stored.items() if name not in ignored})
 
 
 def digest_looks(
@@ -225,6 +234,8 @@ def digest_looks(
                 stored = stored_settings(source, shot, shot_weights, identify, cast)
             except OSError as exc:
                 raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
+        if namings := split_namings(entry.options.get("character"))[1]:
+            stored["own_named_faces"] = [entry.time_text, *namings]
         digests.append(digest_look(stored))
     return digests
 
@@ -303,7 +314,7 @@ def _is_unused(name: str, previous: Fingerprint, current: Fingerprint) -> bool:
     match name:
         case "face_recognition":
             return not before.get("faces") or not _has_face_embedding()
-        case "character" | "keep_face":
+        case "character" | "keep_face" | "named_faces":
             return not before.get("faces")
         case "sky_seed" | "sky_drift" | "sky_detect":
             return not before.get("sky")

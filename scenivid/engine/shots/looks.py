@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.engine.default_style import resolve_default
-from scenivid.engine.people.face_point import parse_character
+from scenivid.engine.people.face_point import add_time
 from scenivid.engine.settings import StylizeSettings, merge_settings, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
 
@@ -17,9 +17,9 @@ def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSe
     """
     options = dict(entry.options)
     if points := options.get("keep_face"):
-        options["keep_face"] = [_with_time(point, point, entry) for point in points]
+        options["keep_face"] = [add_time(point, entry.time_text) for point in points]
     if characters := options.get("character"):
-        own = (_with_time(value, parse_character(value)[0], entry) for value in characters)
+        own = (add_time(value, entry.time_text) for value in characters)
         options["character"] = [*(settings.character or ()), *own]
     whole_file = {"shots": None, "face_recognition": settings.face_recognition}  # a style file may set it
     with errors_at(entry.place):
@@ -33,10 +33,3 @@ def changes_any_shot(settings: StylizeSettings) -> bool:
     """As `StylizeSettings.changes_image`, but with the entries."""
     entries = (entry for entry in shot_entries(settings) if entry.options)
     return settings.changes_image or any(settings_for_entry(settings, one).changes_image for one in entries)
-
-
-def _with_time(value: str, point: str | None, entry: ShotEntry) -> str:
-    """Give the point with which a value begins the time of its entry, unless it has one."""
-    if point is None or "@" in point:
-        return value
-    return f"{point}@{entry.time_text}{value.removeprefix(point)}"

@@ -21,6 +21,7 @@ from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.shots.entries import Located, ShotEntry, check_shots_differ, list_edits, locate_entries
+from scenivid.engine.shots.local_inputs import LocalInputs
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
@@ -155,7 +156,7 @@ class ShotPlanner:
             cuts = self._load_cuts(record)
             shots = self._list_shots(cuts, self._assign(cuts))
         if record:
-            shots = _mark_copies(shots, record)
+            shots = self._mark_copies(shots, record)
         copies = any(shot.end for shot in shots)
         if earlier and not copies:
             self.request.notes.append(
@@ -163,6 +164,42 @@ class ShotPlanner:
             )
         has_effect = copies or any(entry.has_effect for _, entry in entries)
         return ShotPlan(shots, list_edits(entries)) if has_effect else None
+
+    def make_record(self, plan: ShotPlan | None, end: Boundary, last: int) -> Record:
+        """Describe the shots of the finished run, which ends with the source's frame `last`."""
+        shots = self.journal.shots or []
+        if shots and last - shots[0].cut.frame + 1 != end.frames:  # frames were lost
+            shots = []
+        planned = {shot.cut.frame: shot.look for shot in plan.shots} if plan else {}
+        looks = [
+            self._digest_shot(start.cut.frame, shot_last, planned.get(start.cut.frame))
+            for start, shot_last in zip(shots, _list_lasts(shots), strict=False)
+        ]
+        return Record(self._run_look, digest_resolved(self.journal.resolved), shots, looks, end)
+
+    def _digest_shot(self, first: int, last: int | None, look: ShotLook | None) -> str:
+        """Identify all that determines a shot's frames. None stands for the run's last frame, or its look."""
+        settings = self.settings
+        if look and look.entry:
+            settings = resolve_times(self.source, settings_for_entry(settings, look.entry))
+        frames = range(first, sys.maxsize if last is None else last + 1)
+        return self._local_inputs.digest(look.digest if look else self._run_look, settings, frames)
+
+    def _mark_copies(self, shots: list[PlannedShot], record: Record) -> list[PlannedShot]:
+        """Mark the shots that the earlier output has with the same frames, lead-in and inputs."""
+        ends = [*(start.boundary for start in record.shots[1:]), record.end]
+        earlier = zip(record.shots, _list_lasts(record.shots), record.looks, ends, strict=True)
+        rendered = {(start.cut, last, digest): (start, end) for start, last, digest, end in earlier}
+        marked = []
+        for shot in shots:
+            digest = self._digest_shot(shot.cut.frame, shot.last, shot.look)
+            start, end = rendered.get((shot.cut, shot.last, digest), (None, None))
+            marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
+        return marked
+
+    @cached_property
+    def _local_inputs(self) -> LocalInputs:
+        return LocalInputs(self._clock, self._source_cuts)
 
     @cached_property
     def _run_look(self) -> str:
@@ -293,27 +330,6 @@ class ShotPlanner:
         return sorted(find_extras(FACES) | find_optional(FACES))
 
 
-def make_record(journal: Journal, plan: ShotPlan | None, end: Boundary, last: int) -> Record:
-    """Describe the shots of a finished run, which ends with the source's frame `last`."""
-    shots = journal.shots or []
-    if shots and last - shots[0].cut.frame + 1 != end.frames:  # frames were lost
-        shots = []
-    run_look = digest_look(journal.fingerprint.settings)
-    planned = {shot.cut.frame: shot.look.digest for shot in plan.shots} if plan else {}
-    looks = [planned.get(start.cut.frame, run_look) for start in shots]
-    return Record(run_look, digest_resolved(journal.resolved), shots, looks, end)
-
-
-def _mark_copies(shots: list[PlannedShot], record: Record) -> list[PlannedShot]:
-    """Mark the shots that the earlier output has with the same frames, lead-in and settings."""
-    lasts = [*(start.cut.previous for start in record.shots[1:]), None]
-    ends = [*(start.boundary for start in record.shots[1:]), record.end]
-    rendered = {
-        (start.cut, last, look): (start, end)
-        for start, last, look, end in zip(record.shots, lasts, record.looks, ends, strict=True)
-    }
-    marked = []
-    for shot in shots:
-        start, end = rendered.get((shot.cut, shot.last, shot.look.digest), (None, None))
-        marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
-    return marked
+def _list_lasts(shots: Sequence[ShotStart]) -> list[int | None]:
+    """The `PlannedShot.last` of each."""
+    return [*(start.cut.previous for start in shots[1:]), None]

@@ -84,7 +84,7 @@ def match_person(
     """
     candidates = []
     for number, person in enumerate(roster):
-        colours = min(map(face.distance, person.appearances))
+        colours = min(map(face.distance, person.appearances), default=inf)
         distance = correct_distance(
             colours * (_LOYALTY if number == current else 1), face.embedding, person.embedding, CLEAR_FACE
         )

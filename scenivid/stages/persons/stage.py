@@ -19,8 +19,8 @@ from scenivid.imaging.fields import split
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.labels.labeller import Labeller
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_tracker import PeopleTracker
-from scenivid.perception.person import Person
+from scenivid.perception.people_tracker import People, PeopleTracker
+from scenivid.perception.person import NamedHead, Person
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage, Step
@@ -53,6 +53,8 @@ class FollowPersons(Stage):
     tracker: PeopleTracker
     mixer: PaintMixer | None = None
     choose: Chooser | None = None
+    name_heads: Callable[[Fraction], Sequence[NamedHead]] | None = None
+    """Returns the heads whose roles the user has set, in the frame with this timestamp."""
     pixel_aspect: float = 1.0
     first: PersonsState | None = None
     """In a preview, what a whole run has at the first frame."""
@@ -114,17 +116,21 @@ class FollowPersons(Stage):
         pts = part.source.pts[index]
         matte = part.mattes[index] if part.mattes else None
         has_inset = _has_inset(part, index)
-        if before.people.is_idle(matte) and not has_inset:
+        named = self.name_heads(pts) if self.name_heads else ()
+        if before.people.is_idle(matte) and not (has_inset or named):
             self._cast = Cast(before.people.advance_clock(float(pts)))
             return self._cast, None, None
         canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
         handover, overlays = part.handovers[index], matte.overlays if matte else None
         people = self.tracker.track(
-            before.people, canvas, float(pts), motion, matte, handover, overlays, None, has_inset
+            before.people, canvas, float(pts), motion, matte, handover, overlays, None, has_inset, named
         )
-        choices = {one.number: self._ask(pts, one, people.persons, before) for one in people.persons}
+        recast = _find_recast(before.people, people)
+        earlier = {number: one for number, one in before.choices.items() if number not in recast}
+        choices = {one.number: self._ask(pts, one, people.persons, earlier) for one in people.persons}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
         cast = follow_looks(before, Cast(people, choices, self.mixer is not None, roles), self.looks, canvas)
+        cast = replace(cast, restyled=(*cast.restyled, *recast))
         self._cast = replace(cast, people=people.without_heads())
         return cast, canvas, motion
 
@@ -151,11 +157,22 @@ class FollowPersons(Stage):
         return PersonsState(cast, shown), matte, map_heads(cast, canvas.size, matte) if matte else None
 
     def _ask(
-        self, pts: Fraction, person: Person, everybody: Sequence[Person], before: Cast
+        self,
+        pts: Fraction,
+        person: Person,
+        everybody: Sequence[Person],
+        earlier: Mapping[int, CharacterChoices | None],
     ) -> CharacterChoices | None:
-        if person.unseen_s and person.number in before.choices:
-            return before.choices[person.number]
+        if person.unseen_s and person.number in earlier:
+            return earlier[person.number]
         return self.choose(pts, person, everybody) if self.choose else CharacterChoices()
+
+
+def _find_recast(before: People, now: People) -> list[int]:
+    """The numbers of the persons whom a name has just given another role."""
+    former = {one.number: one.role for one in before.persons}
+    named = (one for one in now.persons if one.number in now.named)
+    return [one.number for one in named if former.get(one.number, one.role) != one.role]
 
 
 def _has_inset(part: Part, index: int) -> bool:

@@ -118,7 +118,8 @@ JOB_OPTIONS: dict[str, Any] = {
     "character": {
         "type": "array",
         "items": TEXT,
-        "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character",
+        "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character;"
+        " POINT:is=POINT and POINT:is=other say who a face is in its shot",
     },
     "shots": {
         "type": "array",

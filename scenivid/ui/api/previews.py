@@ -78,6 +78,10 @@ class _PaintedBody(_TaskBody):
     option_schemas = _PAINTED_OPTIONS
 
 
+class _FacesBody(FrameBody):
+    identify: Flag = Field(False, description="wait for the survey, so that each face has its `character`")
+
+
 class _CastBody(JobBody):
     point: str | None = Field(None, description="one more face to identify, as X%,Y%@TIME")
 
@@ -189,13 +193,13 @@ def add_previews(router: APIRouter, service: UiService) -> None:
 
     @router.post(
         "/faces",
-        openapi_extra=FrameBody.openapi(),
+        openapi_extra=_FacesBody.openapi(),
         summary="Find the faces in a frame, for `character` and `keep_face`",
     )
-    def find_faces(user: User, body: Annotated[FrameBody, Depends(FrameBody.read)]) -> list[dict[str, Any]]:
+    def find_faces(user: User, body: Annotated[_FacesBody, Depends(_FacesBody.read)]) -> list[dict[str, Any]]:
         choices = body.choices()
         source = service.sources.find(user, body.source, choices)
-        return service.stills.faces(source, body.at, choices, service.files(user, choices))
+        return service.stills.faces(source, body.at, choices, service.files(user, choices), body.identify)
 
     @router.post(
         "/cast",

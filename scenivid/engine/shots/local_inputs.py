@@ -1,0 +1,59 @@
+"""The inputs of a run that change only some of its shots, so that `--update` copies the others.
+
+`digest_look` leaves their settings out (`LOCAL_SETTINGS`), and each shot's digest gets those that reach it.
+A new kind needs an entry there, and a method here that `digest` calls.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
+from scenivid.engine.resume.fingerprint import digest_json
+from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.video.frame_clock import FrameClock
+
+
+@dataclass(frozen=True)
+class LocalInputs:
+    """It reads nothing of the source unless a shot's settings have such inputs."""
+
+    clock: FrameClock
+    cuts: SourceCuts
+    """With the edits of `--shots`."""
+
+    def digest(self, look: str, settings: StylizeSettings, frames: range) -> str:
+        """Identify all that a shot's frames depend on. Without local inputs, that is its `look`.
+
+        Args:
+            settings: those of the shot, with their times in seconds.
+            frames: the source's frames that the run has of the shot. Those of the last have no end.
+        """
+        inputs = {"named_faces": self._list_namings(settings, frames)}
+        inputs = {name: values for name, values in inputs.items() if values}
+        return digest_json([look, inputs]) if inputs else look
+
+    def _list_namings(self, settings: StylizeSettings, frames: range) -> list[str]:
+        """Those in the shot itself, and in the shots of the points that say who its people are."""
+        choices, values = split_namings(settings.character)
+        if not values or not settings.effects.faces:
+            return []
+
+        def find_frame(point: str) -> int:
+            return self.clock.starts.frame_at(FacePoint.parse(point, settings.start).time_s)
+
+        namings = {value: naming for value in values if (naming := parse_naming(value))}
+        pending = [frames[0], *map(find_frame, list_points(None, choices))]
+        reached = set()
+        while pending:
+            frame = pending.pop()
+            for value, naming in namings.items():
+                if value not in reached and self._is_one_shot(frame, find_frame(naming.point)):
+                    reached.add(value)
+                    pending += [find_frame(naming.same)] if naming.same else []
+        return [value for value in values if value in reached]
+
+    def _is_one_shot(self, frame: int, other: int) -> bool:
+        last = self.clock.starts.count - 1  # the run refuses a later point
+        return not self.cuts.separate(min(frame, other, last), min(max(frame, other), last))
