@@ -42,7 +42,6 @@ _PRELOADED = (
     "rich.table",
     "scenivid.cli.commands.styles",
     "scenivid.cli.commands.stylize",
-    "scenivid.cli.workers",
     "scenivid.cli.render",
     "scenivid.cli.progress",
     "scenivid.cluster.split",

@@ -23,7 +23,7 @@ from scenivid.ui.work.queue import Queue
 
 def _defaults(folder, text):
     (folder / "config.toml").write_text(text)
-    return read_defaults(COMMANDS, folder / "config.toml")
+    return read_defaults(COMMANDS, folder / "config.toml").values
 
 
 def _store_job(storage, source="in.mp4", **choices):

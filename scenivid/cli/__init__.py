@@ -13,7 +13,7 @@ from importlib import import_module
 
 import click
 
-from scenivid.cli.command import BROKEN_PIPE
+from scenivid.cli.command import BROKEN_PIPE, HELP_OPTIONS
 from scenivid.cli.config import read_defaults
 from scenivid.cli.stopping import GRACE_S, NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
@@ -40,8 +40,6 @@ COMMANDS = {
     "doctor": "Check the installation and suggest fixes.",
 }
 
-_HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
-"""Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
 """Environment variable that the shell sets to request tab completion."""
 _TRAINING_SPIN = "10000"
@@ -155,8 +153,8 @@ def _is_file(word: str) -> bool:
 
 def _run(words: list[str], debug: bool) -> int:
     try:
-        defaults = {} if _HELP_OPTIONS & {*words} or _COMPLETION in os.environ else read_defaults(COMMANDS)
-        status = cli.main(args=words, prog_name="scenivid", standalone_mode=False, default_map=defaults)
+        defaults = None if HELP_OPTIONS & {*words} or _COMPLETION in os.environ else read_defaults(COMMANDS)
+        status = cli.main(args=words, prog_name="scenivid", standalone_mode=False, obj=defaults)
         return status if isinstance(status, int) else 0
     except click.ClickException as error:  # its status is 2 for wrong usage, and otherwise 1
         error.show()

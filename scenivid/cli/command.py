@@ -1,11 +1,11 @@
-"""The base class of all commands: examples and headings in the help, and options from the environment."""
+"""The base class of all commands: examples and headings in the help, and the user's defaults."""
 
 from __future__ import annotations
 
-import os
 import re
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,8 +14,11 @@ from click.core import ParameterSource
 
 from scenivid.cli import terminal
 from scenivid.engine.applicability import Arguments, Rules
-from scenivid.engine.configuration import environment_names
+from scenivid.engine.command_options import COMMAND_OPTIONS, CommandOption
+from scenivid.engine.configuration import Configuration, Default
+from scenivid.errors import ConfigError
 from scenivid.machine.filenames import resolve_unicode_form
+from scenivid.options import OptionKind
 
 BROKEN_PIPE = 141
 """Exit status if the reader of stdout closed the pipe, as if SIGPIPE had ended the process."""
@@ -25,7 +28,8 @@ _HELP_ALL = "scenivid.help_all"
 """Key in the context's `meta` that records --help-all."""
 _NOTED = "scenivid.ignored"
 """The same for the ignored options that need no further note."""
-_CONFIGURED = ParameterSource.DEFAULT_MAP, ParameterSource.ENVIRONMENT
+HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
+"""Options that work even if the user's defaults are broken."""
 
 
 class Command(click.Command):
@@ -52,12 +56,7 @@ class Command(click.Command):
         self.common = common.split()
         self.rules = rules
         super().__init__(*args, **kwargs)
-        self.params.append(_flag("--verbose", "-v", help="Print more details on stderr."))
-        self.params.append(_flag("--debug", help="Show the traceback of an error."))
-        for option in self.params:
-            if isinstance(option, click.Option) and option.envvar is None and option.name is not None:
-                is_shared = getattr(option, "shared", False)
-                option.envvar = environment_names(self.name or "", option_name(option), is_shared)
+        self.params += [_flag("verbose", "-v"), _flag("debug")]
         self._help_all = click.Option(
             ["--help-all"],
             is_flag=True,
@@ -72,18 +71,28 @@ class Command(click.Command):
         """Add --help-all, which like --help can't be set by config.toml or the environment."""
         return [*super().get_params(context), self._help_all]
 
+    def find_defaults(
+        self, configuration: Configuration, names: Sequence[str]
+    ) -> dict[str, Callable[[], Any]]:
+        """Return click's `default_map`. A default is validated only when it is used.
+
+        Args:
+            names: that of this command, after that of its group.
+        """
+        options = {option_name(one): one for one in self.params if isinstance(one, click.Option)}
+        defaults = configuration.look_up(names, {key: _describe(one) for key, one in options.items()})
+        return {str(options[key].name): partial(_convert, options[key], defaults[key]) for key in defaults}
+
     def parse_args(self, context: click.Context, args: list[str]) -> list[str]:
-        """Parse `args`. Errors name the environment variable at fault; paths get their on-disk spelling."""
+        """Parse `args` over the `Configuration` in `context.obj`. Paths get their on-disk spelling."""
+        if not (HELP_OPTIONS & {*args} or context.resilient_parsing):
+            group = [context.parent.command.name] if context.parent and context.parent.parent else []
+            names = [str(name) for name in (*group, self.name)]
+            context.default_map = self.find_defaults(context.ensure_object(Configuration), names)
         try:
             rest = super().parse_args(context, args)
-        except click.BadParameter as error:
-            name = error.param.name if error.param is not None else None
-            source = context.get_parameter_source(name) if name else None
-            if source is ParameterSource.ENVIRONMENT and isinstance(error.param, click.Option):
-                variable = next(each for each in error.param.envvar or () if os.environ.get(each))
-                text = f"{error.message} (from the environment: {variable})"
-                raise click.BadParameter(text, context, error.param) from error
-            raise
+        except ConfigError as error:  # of a variable, since the file has been checked
+            raise click.UsageError(str(error), context) from error
         context.params = {name: _resolve_paths(value) for name, value in context.params.items()}
         return rest
 
@@ -161,7 +170,8 @@ def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> di
     """
     sources = {name: context.get_parameter_source(name) for name in context.params}
     given = [name for name in sources if sources[name] is not ParameterSource.DEFAULT]
-    options = {one.name: one for one in context.command.params if sources.get(one.name) in _CONFIGURED}
+    configured = [name for name in sources if sources[name] is ParameterSource.DEFAULT_MAP]
+    options = {one.name: one for one in context.command.params if one.name in configured}
     defaults = {name: () if one.multiple else one.to_info_dict()["default"] for name, one in options.items()}
     ignored = Arguments(context.params | files, given).reset_inapplicable(rules, defaults)
     noted = context.meta.setdefault(_NOTED, set())
@@ -173,5 +183,23 @@ def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> di
     return ignored
 
 
-def _flag(*names: str, help: str) -> click.Option:
-    return click.Option(names, is_flag=True, expose_value=False, help=help)
+def _flag(name: str, *short: str) -> click.Option:
+    return click.Option(
+        [f"--{name}", *short], is_flag=True, expose_value=False, help=COMMAND_OPTIONS[name].help
+    )
+
+
+def _describe(option: click.Option) -> CommandOption:
+    """What the lookup needs to know. A command may have an unrelated option with the name of a shared one."""
+    kind: OptionKind = "flag" if option.is_flag else "path" if isinstance(option.type, click.Path) else "text"
+    return CommandOption("", kind, repeats=option.multiple, is_shared=getattr(option, "shared", False))
+
+
+def _convert(option: click.Option, default: Default) -> Any:
+    """Return a default as an argument, or raise `ConfigError` if its option would refuse that."""
+    argument = default.as_argument()
+    try:
+        option.type_cast_value(click.Context(click.Command(default.key), resilient_parsing=True), argument)
+    except click.UsageError as exc:
+        raise default.error(exc.message) from exc
+    return argument

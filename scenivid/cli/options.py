@@ -1,89 +1,96 @@
-"""Options that several commands share, and their help headings. Most are generated from `options`."""
+"""Options that several commands share, and their help headings. They are generated from `COMMAND_OPTIONS`."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
-from scenivid.anime.character_choices import NAMED_VALUES
 from scenivid.cli import terminal
-from scenivid.cli.parameters import (
-    CheckedText,
-    CountOrWord,
-    FiniteRange,
-    FrameRate,
-    NonEmptyPath,
-    Seconds,
-)
-from scenivid.engine.configuration import SINGLE_VIDEO, group_onnx_options
+from scenivid.cli.parameters import CheckedText, CountOrWord, FiniteRange, FrameRate, NonEmptyPath, Seconds
+from scenivid.engine.command_options import COMMAND_OPTIONS
+from scenivid.engine.configuration import group_onnx_options
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.machine.filenames import resolve_unicode_form
-from scenivid.options import LIVE, OPTIONS, PLAIN_STYLE, Option, options_used_in
+from scenivid.options import LIVE, PLAIN_STYLE, Option, options_used_in
 from scenivid.video.size import OutputSize
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
-LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
+_FLAGS = {name: name.replace("_", "-") for name in COMMAND_OPTIONS}
 _EXTRA_OPTIONS = {
-    "Style": "character one-cast keep-face shots painted propagation",
+    "Style": "one-cast",
     "Deflickering": "",
-    "Time and size": "rate loop size",
+    "Time and size": "rate loop",
     "Input": "as",
-    "Output": "update",
+    "Output": "",
     "Performance": "",
-    "Long videos and clusters": "workers ray shard",
+    "Long videos and clusters": "shard",
     "Damaged files": "",
-    "ONNX models": "onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt",
+    "ONNX models": "",
+    "Logging": "help help-all",
 }
-"""The headings in order, each with its options that aren't declared in `scenivid.options`."""
-_FLAGS = {name: name.replace("_", "-") for name in OPTIONS}
+"""The headings in order, each with its options that `stylize` doesn't have."""
 VIDEO_HEADINGS = {
-    heading: " ".join([*(_FLAGS[name] for name in OPTIONS if OPTIONS[name].heading == heading), extra])
+    heading: " ".join([*(_FLAGS[name] for name in _FLAGS if COMMAND_OPTIONS[name].heading == heading), extra])
     for heading, extra in _EXTRA_OPTIONS.items()
-} | LOGGING_HEADINGS
+}
 """Help headings of the commands that render video."""
-json_option = click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+LOGGING_HEADINGS = {"Logging": VIDEO_HEADINGS["Logging"]}
+_PROGRESS = ("progress", "quiet", "log_file")
+_OTHER_NAMES = {"json": "as_json", "quiet": "-q"}
+"""What click gets after the long flag: the name of the parameter, or a short flag."""
+
+
+def json_option(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add a --json that only the command's own table configures."""
+    return setting_option("json")(function)
 
 
 def progress_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add --progress, --quiet and --log-file, which configure `terminal` and the progress display."""
-    return _add_shared(function, _PROGRESS)
+    return _add_options(function, _PROGRESS)
 
 
 def stylize_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add all options that `stylize` and `batch` share."""
-    return _add_shared(function, _STYLIZE)
+    shared = (name for name, option in COMMAND_OPTIONS.items() if option.is_shared)
+    return _add_options(function, (name for name in shared if name not in _PROGRESS))
 
 
 def live_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add those of the `stylize_options` that apply to `live`."""
-    names = [*(_FLAGS[name] for name in options_used_in(LIVE)), _EXTRA_OPTIONS["ONNX models"]]
-    options = {name: _STYLIZE[name] for name in " ".join(names).split()}
-    return _add_shared(function, options | {"style": setting_option("style", PLAIN_STYLE)})
+    onnx = (name for name in COMMAND_OPTIONS if name.startswith("onnx_"))
+    return _add_options(function, (*options_used_in(LIVE), *onnx), style=PLAIN_STYLE)
 
 
 def shared_options(names: str) -> Decorator:
-    """Add some of the `stylize_options`; `names` are separated by spaces."""
-    return lambda function: _add_shared(function, {name: _STYLIZE[name] for name in names.split()})
+    """Add some of the `COMMAND_OPTIONS`, configured as for `stylize`; `names` are separated by spaces."""
+    return lambda function: _add_options(function, names.replace("-", "_").split())
 
 
 def setting_option(name: str, default: object = None) -> Decorator:
-    """Add the option for a field of `StylizeSettings`, with the field's default unless one is given."""
-    option, value = OPTIONS[name], default or getattr(StylizeSettings, name)
+    """Add one of the `COMMAND_OPTIONS`, with its default unless one is given. No top-level key sets it."""
+    option = COMMAND_OPTIONS[name]
+    value = default or option.default
+    callback = {"progress": _progress, "quiet": _quiet, "log_file": _log_file}.get(name)
     return click.option(
         f"--{_FLAGS[name]}" + (f"/--{option.opposite}" if option.opposite else ""),
-        name,
-        type=_parameter_type(option),
+        _OTHER_NAMES.get(name, name),
+        type=CheckedText("choices", parse_character) if name == "character" else _parameter_type(option),
         is_flag=option.kind == "flag",
-        default=value,
+        multiple=option.repeats,
+        default=() if option.repeats else value,
         show_default=value is not None and option.kind != "flag",
         metavar=option.metavar,
+        hidden=name == "serial",
+        expose_value=callback is None,
+        callback=callback,
         help=option.help,
     )
 
@@ -113,11 +120,12 @@ def _parameter_type(option: Option) -> click.ParamType[Any] | None:
     return types.get(option.kind)
 
 
-def _add_shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
-    """Add options that top-level keys of config.toml and `SCENIVID_<OPTION>` variables can also set."""
-    for option in reversed([*options.values()]):
-        function = option(function)
-        function.__click_params__[-1].shared = True  # type: ignore[attr-defined]
+def _add_options(
+    function: Callable[..., Any], names: Iterable[str], **defaults: object
+) -> Callable[..., Any]:
+    for name in reversed([*names]):
+        function = setting_option(name, defaults.get(name))(function)
+        function.__click_params__[-1].shared = COMMAND_OPTIONS[name].is_shared  # type: ignore[attr-defined]
     return function
 
 
@@ -135,44 +143,3 @@ def _quiet(context: click.Context, parameter: click.Parameter, value: bool) -> N
 def _log_file(context: click.Context, parameter: click.Parameter, value: Path | None) -> None:
     if value is not None and not context.resilient_parsing:
         terminal.add_log_file(resolve_unicode_form(value))
-
-
-_PROGRESS = {
-    "progress": click.option(
-        "--progress", type=click.Choice(["auto", "plain", "json"]), default="auto", show_default=True,
-        expose_value=False, callback=_progress,
-        help="Progress format on stderr; auto is a bar on a terminal and plain lines elsewhere."),
-    "quiet": click.option("--quiet", "-q", is_flag=True, expose_value=False, callback=_quiet,
-                          help="Print errors only."),
-    "log-file": click.option(
-        "--log-file", type=click.Path(path_type=Path, dir_okay=False), expose_value=False,
-        callback=_log_file, help="Append all messages to this file, with timestamps."),
-}  # fmt: skip
-_STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in SINGLE_VIDEO} | {
-    "character": click.option(
-        "--character", type=CheckedText("choices", parse_character), multiple=True,
-        metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
-        help="Choose how --faces anime draws the person at this point in every shot, or everyone;"
-             " repeatable. The keys are"
-             " skin, hair, eyes and lips, each #RRGGBB, #RGB or a CSS colour name (hair also takes words"
-             " such as blonde, and lips takes none); "
-             + "; ".join(f"{key}, one of {', '.join(names)}" for key, names in NAMED_VALUES.items()) + "."),
-    "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
-    "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
-                                help="Tensor layout of an ONNX model."),
-    "onnx-range": click.option("--onnx-range", type=click.Choice(["auto", "signed", "unit", "byte"]),
-                               default="auto",
-                               help="Value range of an ONNX model: -1..1, 0..1 or 0..255."),
-    "onnx-output-range": click.option(
-        "--onnx-output-range", type=click.Choice(["auto", "signed", "unit", "byte"]), default="auto",
-        help="Value range of its output, if that differs from the input's."),
-    "onnx-channels": click.option("--onnx-channels", type=click.Choice(["rgb", "bgr"]), default="rgb",
-                                  show_default=True,
-                                  help="Channel order of an ONNX model."),
-    "onnx-tensorrt": click.option(
-        "--onnx-tensorrt", is_flag=True,
-        help="Compile an ONNX model with TensorRT (NVIDIA GPUs). The first run takes minutes."),
-    "json": json_option,
-}  # fmt: skip
-SHARED = {*_STYLIZE, *_PROGRESS}
-"""Names of the options that the stylizing commands share."""

@@ -16,7 +16,6 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.progress import ProgressCallback, progress_display, show_progress
 from scenivid.cli.stopping import NOTHING_LEFT, resume_hint
-from scenivid.cli.workers import open_pool
 from scenivid.errors import ScenividError, count_noun
 from scenivid.progress import RateEstimator, describe_duration
 from scenivid.video.reading.settings import ReadSettings
@@ -44,7 +43,7 @@ def render_video(
     output: Path,
     settings: StylizeSettings,
     *,
-    workers: int | str,
+    workers: int | str | None,
     ray: str | None,
     as_json: bool,
     prepare: Callable[[ProgressFactory], StylizeSettings] | None = None,
@@ -58,7 +57,7 @@ def render_video(
         click.UsageError: an option can't be combined with a pipe.
     """
     from scenivid.cli.first_line import announce_runs
-    from scenivid.dispatch import stylize_video
+    from scenivid.dispatch import open_pool, stylize_video
     from scenivid.engine.run import add_keyframe_time
     from scenivid.imaging.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
@@ -67,7 +66,7 @@ def render_video(
         raise click.UsageError(
             "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
         )
-    parallel = workers != 1 or ray is not None
+    parallel = workers not in (None, 1) or ray is not None
     if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (

@@ -1,87 +1,143 @@
-"""Reads the user's defaults from config.toml and the environment, for the settings of a run."""
+"""Looks up the user's defaults in the environment and in config.toml, for every command and the web UI.
+
+style = "cel"            # for every command that stylizes
+
+[eval.flicker]           # for one command
+json = true
+"""
 
 from __future__ import annotations
 
 import difflib
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES, Arguments
-from scenivid.engine.keywords import check_toml_flag, convert_time
+from scenivid.engine.command_options import COMMAND_OPTIONS, CommandOption
+from scenivid.engine.keywords import convert_time
 from scenivid.engine.shots.entries import errors_at
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home, resolve_unicode_form
 from scenivid.machine.paths import config_file
 from scenivid.machine.toml import read_toml
-from scenivid.options import OPTIONS, SettingsFields
+from scenivid.options import EMPTY_STYLE, SettingsFields
 from scenivid.renamed import RENAMED_COMMANDS, rename_keys, without_removed_keys
 from scenivid.styles.onnx.options import OnnxOptions
 
-SINGLE_VIDEO = ("start", "duration", "end", "stream", "keep_face", "shots", "update")
-"""The settings that `batch` doesn't share with `stylize`, so that no top-level key sets them."""
 _ONNX_FIELDS = {f"onnx_{name}": name for name in ("layout", "output_range", "channels", "tensorrt")}
 _ONNX_FIELDS["onnx_range"] = "value_range"
-_KINDS = {name: option.kind for name, option in OPTIONS.items()} | dict.fromkeys(_ONNX_FIELDS, "text")
-_KINDS |= dict.fromkeys(("character", "keep_face"), "list") | {"shots": "file"}
-_KINDS |= dict.fromkeys(("serial", "update", "onnx_tensorrt"), "flag")
-_COMMAND_KEYS = {"painted", "propagation", "workers", "ray"}
-_COMMAND_KEYS |= {"json", "progress", "quiet", "verbose", "debug", "log_file"}
-STYLIZE_KEYS = {name.replace("_", "-") for name in _KINDS.keys() | _COMMAND_KEYS}
-"""The options of `scenivid stylize`: the settings, and those on which the command itself acts."""
+_SETTINGS = COMMAND_OPTIONS.keys() & {*_ONNX_FIELDS, *(item.name for item in fields(SettingsFields))}
+_KEYS = {name.replace("_", "-"): option for name, option in COMMAND_OPTIONS.items()}
 _FLAG_WORDS = dict.fromkeys(("1", "true", "t", "yes", "y", "on"), True)
 _FLAG_WORDS |= dict.fromkeys(("0", "false", "f", "no", "n", "off"), False)
 
 
-def read_config(path: Path) -> dict[str, Any] | None:
-    """Return the file's keys and tables with today's names; None if it is missing, or `ConfigError`."""
-    try:
-        values = rename_keys(read_toml(path))
-    except OSError as exc:
-        if not os.path.lexists(path):  # also if the folder is inaccessible: HOME=/root, HOME=/dev/null
-            return None
-        raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
-    for former, current in RENAMED_COMMANDS.items():  # a current table overrides its former one
-        if isinstance(values.get(former), dict) and isinstance(values.get(current, {}), dict):
-            values[current] = values.pop(former) | values.get(current, {})
-    if isinstance(values.get("stylize"), dict):
-        values["stylize"] = without_removed_keys(values["stylize"])
-    return values
+@dataclass(frozen=True)
+class Default:
+    """The value that the user has configured for an option."""
+
+    key: str
+    option: CommandOption
+    value: Any
+    origin: str
+    """The variable or the file."""
+
+    def as_argument(self) -> Any:
+        """The value as on a command line: a flag, a text or a list of texts. Raises `ConfigError`."""
+        value, repeats = self.value, self.option.repeats
+        if self.option.kind == "flag":
+            if not isinstance(value, bool):
+                raise self.error("expected true or false")
+            return value
+        texts = [expand_home(str(item)) for item in (value if isinstance(value, list) else [value])]
+        if isinstance(value, bool | dict) or not texts or (isinstance(value, list) and not repeats):
+            raise self.error("expected a list" if repeats else "expected one value")
+        if self.key == "style" and not texts[0].strip():
+            raise ConfigError(f"{self.origin}: {EMPTY_STYLE}")
+        return texts if repeats else texts[0]
+
+    def error(self, reason: str) -> ConfigError:
+        return ConfigError(f"{self.origin}: {self.key} = {self.value!r}: {reason}")
 
 
-def unknown_key(path: Path, key: str, known: Collection[str]) -> ConfigError:
-    """The error for a key of config.toml, which suggests a known one."""
-    matches = difflib.get_close_matches(key, list(known), n=1)
-    hint = f"did you mean {matches[0]}?" if matches else f"valid keys: {', '.join(sorted(known))}"
-    return ConfigError(f"{path}: unknown {key!r}; {hint}")
+@dataclass(frozen=True)
+class Configuration:
+    """The environment, above the contents of config.toml."""
+
+    path: Path = field(default_factory=config_file)
+    values: Mapping[str, Any] = field(default_factory=dict)
+    """The file's keys and tables, with today's names and with dashes."""
+    environment: Mapping[str, str] = field(default_factory=os.environ.copy)
+
+    @classmethod
+    def read(cls, path: Path | None = None) -> Configuration:
+        """Read `path` or else the user's own file, which may be missing.
+
+        Raises:
+            ConfigError: it can't be read, or has an unknown top-level key.
+        """
+        path = path or config_file()
+        configuration = cls(path, _read_tables(path))
+        top_level = [key for key, value in configuration.values.items() if not isinstance(value, dict)]
+        configuration.check_keys((), top_level, [key for key in _KEYS if _KEYS[key].is_shared])
+        return configuration
+
+    def look_up(self, command: Sequence[str], options: Mapping[str, CommandOption]) -> dict[str, Default]:
+        """Find the defaults of a command such as ("eval", "flicker"), whose `options` are given by key.
+
+        Precedence: SCENIVID_FLICKER_KEY, SCENIVID_KEY, the command's table, the top level.
+
+        Raises:
+            ConfigError: the command's table has an unknown key.
+        """
+        table = self.table(command)
+        self.check_keys(command, table, options)
+        top_level = {key: value for key, value in self.values.items() if not isinstance(value, dict)}
+        defaults = {}
+        for key, option in options.items():
+            names = [f"{command[-1]}_{key}", key] if option.is_shared else [f"{command[-1]}_{key}"]
+            variables = (f"SCENIVID_{name}".upper().replace("-", "_") for name in names)
+            if variable := next(filter(self.environment.get, variables), None):
+                value = _read_variable(option, self.environment[variable])
+                defaults[key] = Default(key, option, value, variable)
+            elif key in table or (option.is_shared and key in top_level):
+                defaults[key] = Default(key, option, table.get(key, top_level.get(key)), str(self.path))
+        return defaults
+
+    def table(self, command: Sequence[str]) -> Mapping[str, Any]:
+        """The table of a command or a group; empty if there is none."""
+        table = self.values
+        for name in command:
+            table = table[name] if isinstance(table.get(name), dict) else {}
+        return table
+
+    def check_keys(self, command: Sequence[str], keys: Collection[str], known: Collection[str]) -> None:
+        """Raise `ConfigError` for an unknown key in the table of `command`, and suggest a known one."""
+        prefix = "".join(f"{name}." for name in command)
+        for key in keys:
+            if key not in known:
+                matches = difflib.get_close_matches(key, list(known), n=1)
+                valid = ", ".join(prefix + name for name in sorted(known))
+                hint = f"did you mean {prefix}{matches[0]}?" if matches else f"valid keys: {valid}"
+                raise ConfigError(f"{self.path}: unknown {prefix + key!r}; {hint}")
 
 
-def environment_names(command: str, option: str, is_shared: bool) -> list[str]:
-    """Return the variables that set an option, by precedence: SCENIVID_BATCH_STYLE, then SCENIVID_STYLE."""
-    prefixes = [f"SCENIVID_{command}", "SCENIVID"] if is_shared else [f"SCENIVID_{command}"]
-    return [f"{prefix}_{option}".upper().replace("-", "_") for prefix in prefixes]
+def read_configured(names: Collection[str]) -> dict[str, Any]:
+    """The configured values of some `COMMAND_OPTIONS`; `ConfigError` names the origin of an invalid one."""
+    defaults = Configuration.read().look_up(["stylize"], _KEYS)
+    by_name = {key.replace("-", "_"): default for key, default in defaults.items()}
+    return {name: _parse(default) for name, default in by_name.items() if name in names}
 
 
 def add_configured(options: Mapping[str, Any], source: Path, output: Path) -> dict[str, Any]:
-    """Add the defaults for `stylize` that apply; `ConfigError` names the origin of an invalid one."""
-    path = config_file()
-    top_level = read_config(path) or {}
-    table = top_level.get("stylize")
-    keys = [*top_level.items(), *rename_keys(table if isinstance(table, dict) else {}).items()]
-    stored = {key.replace("-", "_"): value for key, value in keys if not isinstance(value, dict)}
-    if unknown := {name.replace("_", "-") for name in stored} - STYLIZE_KEYS:
-        raise unknown_key(path, min(unknown), STYLIZE_KEYS)
-    configured = {}
-    for name in _KINDS.keys() - options.keys():
-        variables = environment_names("stylize", name, name not in SINGLE_VIDEO)
-        variable = next(filter(os.environ.get, variables), None)
-        if variable or name in stored:
-            with errors_at(variable or str(path)):
-                configured[name] = _parse(name, os.environ[variable] if variable else stored[name])
+    """Add the configured settings that apply to a run with these files."""
+    configured = read_configured(_SETTINGS - options.keys())
     given = {**configured, **options}
-    defaults = {name: getattr(SettingsFields, name, None) for name in _KINDS}
+    defaults = {name: COMMAND_OPTIONS[name].default for name in _SETTINGS}
     arguments = Arguments(defaults | given | {"source": source, "output": output}, given)
     unset = {name: defaults[name] for name in configured}
     ignored = arguments.reset_inapplicable(FILE_RULES, unset)
@@ -95,19 +151,43 @@ def group_onnx_options(values: Mapping[str, Any]) -> dict[str, Any]:
     return {name: values[name] for name in values.keys() - _ONNX_FIELDS} | {"onnx": OnnxOptions(**onnx)}
 
 
-def _parse(name: str, value: object) -> Any:
-    """Convert the text of a variable, or a value of config.toml."""
-    kind, text = _KINDS[name], expand_home(str(value))
-    match kind:
-        case "flag":
-            return check_toml_flag(name, _FLAG_WORDS.get(text.strip().lower(), value))
-        case "list":
-            return value if isinstance(value, list) else text.split()
-        case "file" | "path":
-            return resolve_unicode_form(Path(text))
-        case "time":
-            return convert_time(name, text)
-        case "number" | "integer":
-            with suppress(ValueError):  # else it must be one of the option's words
-                return OPTIONS[name].check(name, float(text))
-    return OPTIONS[name].check(name, text) if name in OPTIONS else text
+def _read_tables(path: Path) -> dict[str, Any]:
+    try:
+        values = _respell(read_toml(path))
+    except OSError as exc:
+        if not os.path.lexists(path):  # also if the folder is inaccessible: HOME=/root, HOME=/dev/null
+            return {}
+        raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
+    for former, current in RENAMED_COMMANDS.items():  # a current table overrides its former one
+        if isinstance(values.get(former), dict) and isinstance(values.get(current, {}), dict):
+            values[current] = values.pop(former) | values.get(current, {})
+    if isinstance(values.get("stylize"), dict):
+        values["stylize"] = without_removed_keys(values["stylize"])
+    return values
+
+
+def _respell(table: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        key.replace("_", "-"): _respell(value) if isinstance(value, dict) else value
+        for key, value in rename_keys(table).items()
+    }
+
+
+def _read_variable(option: CommandOption, text: str) -> object:
+    if option.kind == "flag":
+        return _FLAG_WORDS.get(text.strip().lower(), text)
+    if option.repeats:
+        return text.split(os.pathsep if option.kind == "path" else None)
+    return text
+
+
+def _parse(default: Default) -> Any:
+    argument, key, option = default.as_argument(), default.key, default.option
+    with errors_at(default.origin):
+        if option.kind in ("file", "path"):
+            return resolve_unicode_form(Path(argument))
+        if option.kind == "time":
+            return convert_time(key, argument)
+        with suppress(ValueError):  # else it must be one of the option's words
+            argument = float(argument) if option.is_numeric else argument
+        return option.check(key, argument)

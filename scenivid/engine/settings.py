@@ -158,7 +158,7 @@ def merge_settings(
 
     Args:
         files: the source and the output of a job that gets the configured defaults. Python gets none, and the
-            command line has looked them up with its other options.
+            command line has added them to all its options.
 
     Raises:
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.

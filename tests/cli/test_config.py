@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
 import unicodedata
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-import click
 import pytest
 
 from scenivid.cli import COMMANDS, main
@@ -85,24 +86,21 @@ def test_a_variable_may_name_its_command(parsed: Options, monkeypatch: pytest.Mo
     assert (parsed["style"], parsed["as_json"]) == ("two", False)
 
 
-def test_options_of_a_command_in_a_group(home: Path) -> None:
+def test_options_of_a_command_in_a_group(home: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> None:
     (home / "config.toml").write_text("[eval.flicker]\njson = true\n[weights.list]\njson = true\n")
-    defaults = read_defaults(COMMANDS)
-    assert defaults["weights"]["list"] == {"as_json": True}
-    assert defaults["eval"]["flicker"] == {"as_json": True}
+    assert _run("weights", "list") == 0 and json.loads(capsys.readouterr().out)
+    monkeypatch.setenv("SCENIVID_LIST_JSON", "no")
+    assert _run("weights", "list") == 0 and not capsys.readouterr().out.startswith(("{", "["))
 
 
-def test_every_shared_option_can_be_a_top_level_key(home: Path) -> None:
-    from scenivid.cli.options import SHARED
-
-    assert {"style", "strength", "device", "inference-size", "engine", "progress", "quiet"} <= set(SHARED)
+def test_a_shared_option_can_be_a_top_level_key(home: Path, parsed: Options) -> None:
     (home / "config.toml").write_text(
-        'style = "cel"\nstrength = 1\nbatch = 2\ntile = "none"\nfps = 23.976\nquiet = true\nlog-file = "x"\n'
-        'flow_weights = "raft.pth"\n'
+        'style = "cel"\nstrength = 1\nbatch = 2\ntile = "none"\nfps = 23.976\nquiet = true\n'
+        'flow = "raft-small"\nflow_weights = "raft.pth"\n'
     )
-    given = read_defaults(COMMANDS)["stylize"]
-    assert given["fps"] == "23.976" and given["quiet"] is True and given["flow_weights"] == "raft.pth"
-    assert "style" not in read_defaults(COMMANDS)["probe"]
+    assert _run("stylize", "-", "b.mp4") == 0
+    assert (parsed["batch"], parsed["fps"]) == (2, Fraction("23.976"))
+    assert parsed["flow_weights"] == Path("raft.pth")
 
 
 @pytest.mark.parametrize(
@@ -150,6 +148,15 @@ def test_a_bad_variable_is_named(
     monkeypatch.setenv("SCENIVID_STRENGTH", "7")
     assert _run("stylize", "a", "b") == 2
     assert "SCENIVID_STRENGTH" in capsys.readouterr().err
+    assert _run("stylize", "a", "b", "--strength", "1") == _run("stylize", "--help") == 0
+
+
+def test_a_variable_holds_several_values_of_a_repeatable_option(parsed: Options, monkeypatch) -> None:
+    monkeypatch.setenv("SCENIVID_STYLIZE_PAINTED", f"my frames{os.pathsep}b.png")
+    monkeypatch.setenv("SCENIVID_STYLIZE_KEEP_FACE", "1%,2% 3%,4%")
+    assert _run("stylize", "a", "b") == 0
+    assert parsed["painted"] == (Path("my frames"), Path("b.png"))
+    assert parsed["keep_face"] == ("1%,2%", "3%,4%")
 
 
 def test_scenivid_home_overrides_xdg_which_overrides_the_defaults(
@@ -182,18 +189,6 @@ def test_shells_get_a_completion_script(shell: str, home: Path) -> None:
     assert "_SCENIVID_COMPLETE" in done.stdout and not done.stderr
 
 
-def test_every_option_of_every_command_has_a_variable_of_its_own() -> None:
-    from importlib import import_module
-
-    for name in COMMANDS:
-        command = import_module(f"scenivid.cli.commands.{name}").command
-        inner = command.commands.values() if isinstance(command, click.Group) else [command]
-        for each in inner:
-            for option in each.params:
-                if isinstance(option, click.Option):
-                    assert option.envvar, f"{name} {each.name} {option.name}"
-
-
 def test_a_file_is_found_whatever_the_form_of_its_accents(home: Path, parsed: Options) -> None:
     stored, typed = (home / unicodedata.normalize(form, "é.cube") for form in ("NFD", "NFC"))
     stored.touch()
@@ -206,7 +201,7 @@ def test_a_file_is_found_whatever_the_form_of_its_accents(home: Path, parsed: Op
 @pytest.mark.parametrize("nowhere", [os.devnull, "/proc/1/nobody"])
 def test_a_home_that_is_no_folder_holds_no_defaults(nowhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SCENIVID_HOME", nowhere)
-    assert read_defaults(COMMANDS) == {}
+    assert read_defaults(COMMANDS).values == {}
 
 
 def test_a_user_without_a_home_gets_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

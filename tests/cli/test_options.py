@@ -17,7 +17,8 @@ from scenivid.cli.config import read_defaults
 from scenivid.effects.settings import Effects
 from scenivid.engine import StylizeSettings
 from scenivid.engine.applicability import STYLE_RULES
-from scenivid.engine.configuration import SINGLE_VIDEO, STYLIZE_KEYS
+from scenivid.engine.command_options import COMMAND_OPTIONS
+from scenivid.engine.configuration import Configuration
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import merge_settings
 from scenivid.errors import ConfigError
@@ -97,7 +98,7 @@ def _example(name, file):
 
 
 def _parse(arguments, defaults=None):
-    with command.make_context("stylize", ["in.mp4", *arguments], default_map=defaults) as context:
+    with command.make_context("stylize", ["in.mp4", *arguments], obj=defaults) as context:
         return settings_from({k: v for k, v in context.params.items() if k in OPTIONS or "onnx" in k})
 
 
@@ -109,7 +110,7 @@ def test_an_option_has_the_same_value_and_type_in_every_interface(name, flag, tm
     toml.write_text(f"[stylize]\n{flag[2:]} = {json.dumps(written)}")
     results = [
         _parse({"True": [flag], "False": ["--keep-location"]}.get(str(written), [flag, str(written)])),
-        _parse([], read_defaults({"stylize": None}, toml)["stylize"]),
+        _parse([], read_defaults(["stylize"], toml)),
         StylizeSettings(**{key: expected}),
         replace(StylizeSettings(), **{key: expected}),
     ]
@@ -138,7 +139,7 @@ def test_the_web_ui_and_the_command_line_read_a_default_alike(name, origin, clip
     (file := clip.with_name("image.png")).touch()
     others = {"character": "design=soft", "keep_face": "1%,2%", "update": True, "onnx_range": "unit"}
     written = others.get(name) or _example(name, file)[0]
-    is_shared = name not in SINGLE_VIDEO
+    is_shared = COMMAND_OPTIONS[name].is_shared
     if origin == "variable":
         monkeypatch.setenv(f"SCENIVID_{name if is_shared else f'stylize_{name}'}".upper(), str(written))
     else:
@@ -147,8 +148,8 @@ def test_the_web_ui_and_the_command_line_read_a_default_alike(name, origin, clip
         config_file().write_text(f"{table}\n{name} = {json.dumps(written)}")
     runs = []
     monkeypatch.setattr("scenivid.cli.commands.stylize.render_video", lambda *run, **_: runs.append(run[2]))
-    defaults = read_defaults({"stylize": None}).get("stylize")
-    with command.make_context("stylize", [str(clip), "out.mp4"], default_map=defaults) as context:
+    defaults = read_defaults(["stylize"])
+    with command.make_context("stylize", [str(clip), "out.mp4"], obj=defaults) as context:
         command.invoke(context)
     assert list(map(repr, runs)) == [repr(merge_settings(None, {}, (clip, Path("out.mp4"))))]
 
@@ -164,7 +165,7 @@ def test_every_style_option_works_in_style_files_and_over_http():
 def test_a_character_without_drawn_faces_is_an_error_unless_it_is_a_default() -> None:
     def parse(*arguments: str) -> StylizeSettings:
         with command.make_context(
-            "stylize", ["in.mp4", *arguments], default_map={"character": ["design=soft"]}
+            "stylize", ["in.mp4", *arguments], obj=Configuration(values={"character": ["design=soft"]})
         ) as context:
             context.params |= find_inapplicable(context, STYLE_RULES)
             names = [
@@ -180,4 +181,4 @@ def test_a_character_without_drawn_faces_is_an_error_unless_it_is_a_default() ->
 
 def test_the_web_ui_knows_every_key_of_stylize():
     options = [one for one in command.params if isinstance(one, click.Option)]
-    assert set(map(option_name, options)) == STYLIZE_KEYS
+    assert {option_name(one).replace("-", "_") for one in options} == COMMAND_OPTIONS.keys()

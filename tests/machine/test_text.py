@@ -19,9 +19,9 @@ pytestmark = pytest.mark.torch
 def test_a_byte_order_mark_is_no_part_of_the_text(tmp_path: Path) -> None:
     path = tmp_path / "config.toml"
     path.write_text('style = "cel"\n', encoding="utf-8-sig")
-    assert read_defaults(COMMANDS, path)["stylize"]["style"] == "cel"
+    assert read_defaults(COMMANDS, path).values["style"] == "cel"
     path.write_text('style = "gouache"\n', encoding="utf-16")
-    assert read_defaults(COMMANDS, path)["stylize"]["style"] == "gouache"
+    assert read_defaults(COMMANDS, path).values["style"] == "gouache"
     path.write_text("batch = 3\n", encoding="utf-8-sig")
     assert load_recipe(Recipe, path, ["photos=a", "paintings=b", "teacher=none"]).batch == 3
 

@@ -1,8 +1,11 @@
 """Previews follow config.toml and the environment, as jobs do."""
 
 import io
+import json
+from contextlib import nullcontext
 from dataclasses import asdict, replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import av
 import numpy as np
@@ -13,11 +16,12 @@ from test_cast import client as client
 from test_cast import upload
 
 from scenivid.cli import main
+from scenivid.errors import ConfigError
 from scenivid.machine.paths import config_file
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
 from scenivid.ui.work.preview import frame_file, render_preview
-from scenivid.ui.work.render import resolve_job
+from scenivid.ui.work.render import render_job, resolve_job
 
 pytestmark = pytest.mark.usefixtures("own_home")
 BLACK_LUT = "LUT_3D_SIZE 2\n" + "0 0 0\n" * 8
@@ -58,6 +62,22 @@ def test_a_preview_has_every_setting_of_its_job(clip, monkeypatch, capsys):
     values = {"source": clip, "output": "out.mp4", "still": False, "updates": False, "device": "cpu"}
     job = resolve_job(values | {"choices": asdict(choices), "files": {}})
     assert jobs == [preview] == [replace(job, resume=False)]
+
+
+def test_a_job_uses_the_configured_workers(clip, tmp_path, monkeypatch, capsys):
+    configure("[stylize]\nworkers = 3")
+    monkeypatch.setattr("scenivid.ui.work.render.open_pool", pool := Mock(return_value=nullcontext()))
+    values = {"source": clip, "output": tmp_path / "out.mp4", "still": False, "updates": False}
+    values |= {"choices": {"style": "none"}, "files": {}, "pictures": [], "device": "cpu"}
+    render_job(values, Meter(lambda state: None))
+    assert pool.call_args.args[:2] == (3, None) and json.loads(capsys.readouterr().out)["frames"]
+
+
+@pytest.mark.parametrize("text", ['face-recogniton = "off"', '[stylize]\nface-recogniton = "off"'])
+def test_a_misspelt_key_is_named(text):
+    configure(text)
+    with pytest.raises(ConfigError, match=r"did you mean .*face-recognition"):
+        Choices().job_settings()
 
 
 def test_previews_apply_a_configured_lut_without_a_restart(client, tmp_path):

@@ -14,11 +14,10 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.command import Command, find_inapplicable
 from scenivid.cli.commands.stylize import settings_from
-from scenivid.cli.options import VIDEO_HEADINGS, progress_options, stylize_options
+from scenivid.cli.options import VIDEO_HEADINGS, progress_options, shared_options, stylize_options
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import ProgressCallback, progress_display
 from scenivid.cli.stopping import resume_hint
-from scenivid.cli.workers import open_pool, worker_options
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES, not_with
 from scenivid.errors import count_noun
 from scenivid.progress import Meter, ParallelMeter
@@ -57,7 +56,7 @@ _MAX_SIMILAR_ROWS = 20
     " may then name its file, as in take1.mp4:40%,30%@2:hair=red, and applies to that person in all files.",
 )
 @stylize_options
-@worker_options
+@shared_options("workers ray")
 @click.option(
     "--shard",
     metavar="I/N",
@@ -74,7 +73,7 @@ def command(
     kind: str,
     one_cast: bool,
     as_json: bool,
-    workers: int | str,
+    workers: int | str | None,
     ray: str | None,
     shard: str | None,
     claim_expires: float,
@@ -88,6 +87,7 @@ def command(
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_in_order
     from scenivid.batch.shards import Claims, Shard, run_shard
     from scenivid.cli.first_line import announce_runs
+    from scenivid.dispatch import open_pool
     from scenivid.engine.resume.work_folder import count_finished_frames
     from scenivid.imaging.jit.precompile import Precompiler
 

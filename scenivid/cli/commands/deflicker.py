@@ -13,12 +13,10 @@ from scenivid.cli.options import (
     VIDEO_HEADINGS,
     build_settings,
     progress_options,
-    setting_option,
     shared_options,
 )
 from scenivid.cli.parameters import FrameRate, NonEmptyPath
 from scenivid.cli.render import render_video
-from scenivid.cli.workers import worker_options
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 
 EXAMPLES = ("scenivid deflicker examples/clip.mp4 -o out.mp4",)
@@ -54,12 +52,8 @@ _HEADINGS = {"Result": "output", "Stylized input": "finish painted-fps unchecked
     "consistency flow flow-weights device hdr tone-map lut size codec crf preset pixel-format encoder decoder"
     " deinterlace fps order max-pixels on-error strict overwrite strip-location audio resume serial json"
 )
-@worker_options
 @progress_options
-@setting_option("start")
-@setting_option("duration")
-@setting_option("end")
-@setting_option("stream")
+@shared_options("workers ray start duration end stream")
 def command(
     source: Path,
     stylized: Path | None,
@@ -67,7 +61,7 @@ def command(
     named_output: Path | None,
     finish: bool,
     unchecked: bool,
-    workers: int | str,
+    workers: int | str | None,
     ray: str | None,
     as_json: bool,
     **options: Any,

@@ -15,15 +15,13 @@ from scenivid.cli.options import (
     VIDEO_HEADINGS,
     build_settings,
     progress_options,
-    setting_option,
+    shared_options,
     stylize_options,
 )
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.cli.render import render_video
-from scenivid.cli.workers import worker_options
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 from scenivid.engine.settings import require_drawn_faces
-from scenivid.options import PROPAGATIONS
 
 EXAMPLES = (
     "scenivid stylize examples/clip.mp4",
@@ -46,53 +44,13 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
 @stylize_options
-@worker_options
 @progress_options
-@click.option(
-    "--painted",
-    type=NonEmptyPath(),
-    multiple=True,
-    metavar="IMAGE[@TIME]|DIR",
-    help="Animate painted keyframes or sheets (see `scenivid frame`); repeatable."
-    " @TIME, or a frame number in its name, places an image."
-    " Transparent areas show the source, or the style if you pass --style;"
-    " otherwise ProRes and PNG output holds only your paint, with alpha.",
-)
-@click.option(
-    "--propagation",
-    type=click.Choice(PROPAGATIONS),
-    default="auto",
-    show_default=True,
-    help="How --painted moves the paint: cels cuts out the figures and moves them stiffly over one"
-    " background, and flow moves each pixel by optical flow. auto chooses for each shot.",
-)
-@click.option(
-    "--keep-face",
-    multiple=True,
-    metavar="X%,Y%[@TIME]",
-    help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its shot."
-    " TIME defaults to --start. Repeat the option for more faces.",
-)
-@click.option(
-    "--shots",
-    type=NonEmptyPath(dir_okay=False),
-    metavar="FILE",
-    help="Options for single shots, in a file such as `scenivid shots` prints.",
-)
-@click.option(
-    "--update",
-    is_flag=True,
-    help="Replace an output of scenivid, and render only the shots whose options have changed.",
-)
-@setting_option("start")
-@setting_option("duration")
-@setting_option("end")
-@setting_option("stream")
+@shared_options("workers ray painted propagation keep-face shots update start duration end stream")
 def command(
     source: Path,
     output: Path | None,
     as_json: bool,
-    workers: int | str,
+    workers: int | str | None,
     ray: str | None,
     painted: tuple[Path, ...],
     propagation: str,

@@ -11,9 +11,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from scenivid.dispatch import stylize_video
+from scenivid.dispatch import open_pool, stylize_video
 from scenivid.engine.alpha_format import check_alpha_early
+from scenivid.engine.configuration import read_configured
 from scenivid.engine.run import Report, add_keyframe_time
+from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings, require_drawn_faces
 from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.keyframes.progress import open_keyframe_meter
@@ -39,7 +41,7 @@ def render_job(values: Mapping[str, Any], meter: Meter) -> None:
         if values["pictures"]:
             report = _render_painted(values, settings, meter)
         else:
-            report = stylize_video(source, output, settings, meter.begin(source.name))
+            report = _render(source, output, settings, meter.begin(source.name))
             meter.end()
     sys.stdout.write(json.dumps(report.as_json()))
 
@@ -78,6 +80,13 @@ def warm_up(values: Mapping[str, Any], meter: Meter) -> None:
         stylize_video(source, output, settings, meter.begin("warm-up"))
 
 
+def _render(source: Path, output: Path, settings: StylizeSettings, progress: Progress) -> Report:
+    configured = read_configured(["workers", "ray"])
+    workers, ray = configured.get("workers"), configured.get("ray")
+    with open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool:
+        return stylize_video(source, output, settings, progress, pool=pool)
+
+
 def _render_painted(values: Mapping[str, Any], settings: StylizeSettings, meter: Meter) -> Report:
     started = time.perf_counter()
     from scenivid.keyframes.files import read_keyframe  # only the child process needs them
@@ -89,6 +98,7 @@ def _render_painted(values: Mapping[str, Any], settings: StylizeSettings, meter:
     if choices.over and all(read_keyframe(image.path).shape[2] == 3 for image in images):
         raise refuse_hidden_style(choices.over)
     check_alpha_early(source, output, settings)
+    propagation = choices.propagation or read_configured(["propagation"]).get("propagation", "auto")
     with open_keyframe_meter(meter.show, renders=True) as steps:
         settings = keyframe_settings(
             source,
@@ -96,8 +106,8 @@ def _render_painted(values: Mapping[str, Any], settings: StylizeSettings, meter:
             settings,
             shown=steps,
             over=choices.over,
-            propagation=choices.propagation or "auto",
+            propagation=propagation,
         )
         keyframe_s = time.perf_counter() - started
         with steps(source.name) as progress:
-            return add_keyframe_time(stylize_video(source, output, settings, progress), keyframe_s)
+            return add_keyframe_time(_render(source, output, settings, progress), keyframe_s)
