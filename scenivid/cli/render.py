@@ -17,6 +17,7 @@ from scenivid.cli import terminal
 from scenivid.cli.progress import ProgressCallback, progress_display, show_progress
 from scenivid.cli.stopping import NOTHING_LEFT, resume_hint
 from scenivid.errors import ScenividError, count_noun
+from scenivid.machine.paths import state_dir
 from scenivid.progress import RateEstimator, describe_duration
 from scenivid.video.reading.settings import ReadSettings
 
@@ -96,7 +97,7 @@ def render_video(
         terminal.say(note)
     for character in report.characters:
         terminal.say(f'--character "{character}"', "character", logging.DEBUG)
-    if settings.look.is_default and (hint := _real_hint(report, settings)):
+    if settings.look.is_default and terminal.is_human_readable() and (hint := _real_hint(report, settings)):
         terminal.say(hint)
     destination = "standard output" if str(output) == "-" else report.output
     frames = count_noun(report.frames, "frame")
@@ -113,9 +114,21 @@ def render_video(
 
 
 def _real_hint(report: Report, settings: StylizeSettings) -> str:
-    """Tell how to keep what the default style has replaced without being asked to."""
+    """Tell how to keep what the default style has replaced without being asked to, once on a machine."""
     replaced = settings.effects.optional.intersection(report.effects)
-    return " ".join(hint for effect, hint in _REAL_HINTS.items() if effect in replaced)
+    return " ".join(hint for effect, hint in _REAL_HINTS.items() if effect in replaced and _is_new(effect))
+
+
+def _is_new(hint: str) -> bool:
+    """Whether the hint of this name has never been shown. The call records that it now is."""
+    try:
+        (folder := state_dir() / "hints").mkdir(parents=True, exist_ok=True)
+        (folder / hint).touch(exist_ok=False)
+    except FileExistsError:
+        return False
+    except (OSError, ScenividError):  # the home folder is read-only or missing, so every hint stays new
+        pass
+    return True
 
 
 @contextmanager

@@ -1,5 +1,6 @@
 """A run that names no style gets `anime`, unless that can't serve or the run continues earlier work."""
 
+import re
 from dataclasses import replace
 from unittest.mock import Mock
 
@@ -12,6 +13,7 @@ import scenivid
 from scenivid import StylizeSettings
 from scenivid.batch.jobs import Job, pin_model_versions, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
+from scenivid.cli import main
 from scenivid.cli.commands import live, stylize
 from scenivid.engine.default_style import resolve_default
 from scenivid.engine.resume.work_folder import open_journal, settings_for_resume
@@ -144,6 +146,21 @@ def test_faces_that_were_asked_for_always_get_that_note(offline, monkeypatch):
     assert offline.call_args.kwargs["daily"] is False
 
 
+@pytest.fixture
+def hints(clip, monkeypatch, own_home, capsys):
+    """Runs the command as if it applied these effects, and returns its hints about them."""
+
+    def run(effects, options=""):
+        report = scenivid.Report(1, 1.0, 1.0, clip, {}, {}, (), effects=effects)
+        monkeypatch.setattr("scenivid.dispatch.stylize_video", Mock(return_value=report))
+        with pytest.raises(SystemExit) as stopped:
+            main(["stylize", str(clip), *options.split()])
+        assert stopped.value.code == 0
+        return " ".join(re.findall("To keep .*", capsys.readouterr().err))
+
+    return run
+
+
 @pytest.mark.parametrize(
     ("options", "effects", "hint"),
     [
@@ -153,13 +170,20 @@ def test_faces_that_were_asked_for_always_get_that_note(offline, monkeypatch):
         ("--style anime", ("sky", "faces"), ""),
     ],
 )
-def test_the_last_note_tells_how_to_keep_what_was_replaced(clip, monkeypatch, options, effects, hint):
-    report = scenivid.Report(1, 1.0, 1.0, clip, {}, {}, (), effects=effects)
-    monkeypatch.setattr("scenivid.dispatch.stylize_video", Mock(return_value=report))
-    monkeypatch.setattr("scenivid.cli.terminal.say", say := Mock())
-    stylize.command.main([str(clip), *options.split()], standalone_mode=False)
-    said = " ".join(call.args[0] for call in say.call_args_list)
-    assert hint in said and said.count("To keep") == bool(hint)
+def test_the_last_note_tells_how_to_keep_what_was_replaced(hints, options, effects, hint):
+    assert hints(effects, options) == hint
+
+
+def test_each_hint_is_shown_once_and_only_to_a_reader(hints):
+    assert hints(("sky",), "--quiet") == hints(("sky",), "--progress json") == ""
+    assert hints(("sky",)) == "To keep the real sky, pass --sky keep."
+    assert hints(("sky", "faces")) == "To keep the real faces, pass --faces keep."
+    assert hints(("sky", "faces")) == ""
+
+
+def test_a_home_that_cannot_be_written_fails_no_run(hints, tmp_path):
+    (tmp_path / "home").touch()  # root may write in a read-only folder, but nobody can in a file
+    assert hints(("sky",)) == hints(("sky",)) == "To keep the real sky, pass --sky keep."
 
 
 def test_without_openvino_the_default_has_no_layers_and_says_so(monkeypatch):
