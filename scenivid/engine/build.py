@@ -137,10 +137,10 @@ def build(request: Request) -> Chain:
     if landmarks is not None:
         from scenivid.engine.people.casting import cast_people
 
-        survey = None
         if request.surveys:
             survey, faces, characters = cast_people(request, plan, landmarks, faces)
-        persons = persons_stage(request, plan, backend, landmarks, faces, survey)
+            request = replace(request, shot=replace(request.shot, survey=survey))
+        persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
     # Batches get their cuts while they are grouped.
     scan: list[Stage] = [] if plan.tensors else [Analyse(backend)]

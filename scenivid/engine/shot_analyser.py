@@ -35,7 +35,7 @@ class ShotAnalyser:
         self._shots = shots = ShotTracker(transitions=True, listed=cuts.begins_shot if cuts else None)
         backend = PlaneBackend(plan.format, shots)
         models = face_models([], allow_face_models(settings)) if plan.effects.faces else None
-        self._persons = persons_stage(request, plan, backend, models, survey=request.shot.survey)
+        self._persons = persons_stage(request, plan, backend, models)
         self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)

@@ -43,7 +43,6 @@ from scenivid.styles.interface import UpscalingStylizer
 from scenivid.weights.extras import DINO
 
 if TYPE_CHECKING:
-    from scenivid.anime.survey import Survey
     from scenivid.engine.people.chosen_faces import ChosenFaces
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
@@ -135,6 +134,7 @@ def analysis_stages(
                 is_painted=bool(persons and persons.mixer),
                 marks_faces=plan.layered and plan.effects.faces > 0,
                 scene_model=open_scene(request, plan, persons.tracker.models) if persons else None,
+                surveyed=request.shot.survey.scenes if request.shot.survey else (),
             )
         )
     if reader:
@@ -155,7 +155,6 @@ def persons_stage(
     backend: Backend[Any],
     models: PeopleModels | None,
     faces: ChosenFaces | None = None,
-    survey: Survey | None = None,
 ) -> FollowPersons | None:
     """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
     if models is None:
@@ -169,7 +168,7 @@ def persons_stage(
 
     automatic = request.settings.auto_exposure == "on"
     has_paints = plan.layered and (automatic or faces)
-    survey = survey or Survey()
+    survey = request.shot.survey or Survey()
     return FollowPersons(
         backend,
         PeopleTracker(models, host_parser(request, plan), survey.roster, examines_hats=not survey.portraits),

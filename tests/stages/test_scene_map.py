@@ -30,12 +30,14 @@ BACKGROUND, SKIN, HAIR, CLOTHES, ANIMAL, HELD = SceneClass
 class Shot:
     """Each shape is an area, its colour, and what the parser and the scene model take it for."""
 
-    def __init__(self, has_model=True):
+    def __init__(self, has_model=True, surveyed=()):
         self.number = 0
         self.calls = []
         self.doubt = np.zeros(len(SceneClass))
         model = self.classify if has_model else None
-        self.stage = EstimateMatte(SIZE, holds=True, parser=self.parse, is_painted=True, scene_model=model)
+        self.stage = EstimateMatte(
+            SIZE, holds=True, parser=self.parse, is_painted=True, scene_model=model, surveyed=surveyed
+        )
 
     def parse(self, rgb):
         planes = np.zeros((parser.MOUTH + 1, *SIZE), np.float32)
@@ -149,6 +151,27 @@ def test_the_model_runs_at_cuts_and_then_every_four_tenths_of_a_second():
 def test_the_model_runs_sooner_when_the_flow_has_lost_the_subjects():
     shot = Shot().film(*person()).film((np.s_[20:, 250:500], (0.9, 0.2, 0.6), CLOTHES, CLOTHES), frames=9)
     assert len(shot.calls) == 2 and shot.at("people") == 1
+
+
+def survey(*shapes):
+    return Shot().film(*shapes).stage.state().scene.map.classes
+
+
+@pytest.mark.parametrize(("surveyed", "calls"), [(7, [0, 19]), (17, [0, 29]), (25, [0, 12])])
+def test_a_surveyed_frame_saves_a_run_of_the_model(surveyed, calls):
+    shot = Shot(surveyed=[(surveyed / RATE_HZ, survey(*person()))]).film(*person(), frames=RATE_HZ + 2)
+    np.testing.assert_allclose(shot.calls, calls, atol=1)
+
+
+def test_the_surveyed_map_of_an_inbetween_is_moved_onto_the_next_drawing():
+    def moved(shift):
+        return np.s_[120:260, 280 - shift : 420 - shift], SHIRT, CLOTHES, HELD
+
+    pan = PlaneMotion(np.full((*SIZE, 2), (32, 0), np.float32), STILL.confidence)
+    shot = Shot(surveyed=[(0.5 / RATE_HZ, survey(moved(16)))]).film((*moved(0)[:3], CLOTHES))
+    held = shot.film(moved(32), motion=pan).matte.scene.classes[HELD]
+    columns = np.flatnonzero(held[MIDDLE[0] // 4] > 0.5)
+    assert shot.calls == [0] and abs(4 * columns.mean() - (MIDDLE[1] - 32)) < 6
 
 
 def test_footage_without_a_subject_never_runs_the_model():

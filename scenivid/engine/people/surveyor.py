@@ -95,6 +95,7 @@ class Surveyor:
         """Whether the last of `_indices` was the first with faces after one without."""
         self._frames: Generator[tuple[int, Clip], None, None] | None = None
         self._views: list[FaceView] = []
+        self._scenes: list[tuple[float, Plane]] = []
         self.survey: Survey | None = None
         """The result, once there is one."""
 
@@ -104,7 +105,7 @@ class Surveyor:
         The source then stays open until the next call, or until `close`.
         """
         if self.survey is None and self._survey_frames(deadline):
-            self.survey = Survey.of(self._views)
+            self.survey = replace(Survey.of(self._views), scenes=tuple(self._scenes))
         return self.survey
 
     def close(self) -> None:
@@ -194,8 +195,10 @@ class Surveyor:
         if model and min(one.place.unit.prod() for one in people.persons) > _CLOSE_UP:
             model = partial(_look_coarsely, model)
         scene = model and SceneMap.observe(model, clip, classes.shape[1:])
-        planes = matte_planes(scene.overrule(classes) if scene else classes)
-        parsed = replace(Matte(*planes), overlays=overlays, scene=scene)
+        if scene:
+            self._scenes.append((float(clip.pts[0]), scene.classes))
+            classes = scene.overrule(classes)
+        parsed = replace(Matte(*matte_planes(classes)), overlays=overlays, scene=scene)
         _, matte = Labeller().label(Labels(), people, canvas, parsed, None)
         assert matte is not None
         return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)

@@ -20,6 +20,7 @@ from scenivid.effects.layers import face_models
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
+from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.preview.cuts import STEP_S, find_last_cut, locate_edits
 from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
@@ -28,7 +29,7 @@ from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
-from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
+from scenivid.engine.stage_list import host_parser
 from scenivid.engine.style_source import find_model_source
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -175,9 +176,7 @@ class LeadIn:
                 return Survey()
             self.close()
             self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
-            scene = host_scene(request, plan, models)
-            overlays = host_overlays(request, plan)
-            self._surveyors[key] = Surveyor(reader, request.settings, models, parser, overlays, scene)
+            self._surveyors[key] = open_surveyor(reader, request, plan, models)
         surveyor = self._surveyors[key]
         return surveyor.survey if deadline is None else surveyor.advance(deadline)
 

@@ -2,10 +2,12 @@
 
 Where the flow fails, the map is refilled from nearby pixels of the same colour, and trusted a little less.
 A new observation is averaged with what is still trusted, so that no decision pulses with the model's rhythm.
+The maps that the survey of the people has made are observations too, and cost nothing.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -13,13 +15,19 @@ import numpy as np
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
+from scenivid.motion.entering import Margins
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import find_mismatch, measure_gain, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.people_parser import BACKGROUND, SKIN
 from scenivid.perception.scene_map import SceneMap
 
+SurveyedMaps = Sequence[tuple[float, Plane]]
+"""As `Survey.scenes`."""
+
 _INTERVAL_S = 0.4
+_WAIT_S = 0.2
+"""How much longer a map that is still trusted may wait for a surveyed frame."""
 _SHORTEST_INTERVAL_S = 0.18
 _MOST_DISTRUST = 0.3
 _LEAST_LOSS = 0.001
@@ -41,18 +49,35 @@ class SceneTrack:
     """The frame as RGB at the size of the map, [3, h, w]."""
     observed_s: float
     """The time of the frame that the model saw last."""
+    time_s: float = 0.0
+    """That of this frame."""
 
-    def is_old(self, time_s: float) -> bool:
+    def is_old(self, surveyed: SurveyedMaps) -> bool:
         """Whether the model should see this frame, however little has changed."""
-        return abs(time_s - self.observed_s) >= _INTERVAL_S
+        waits = any(self.time_s < later_s <= self.time_s + _WAIT_S for later_s, _ in surveyed)
+        return not waits and abs(self.time_s - self.observed_s) >= _INTERVAL_S
 
-    def is_due(self, time_s: float, parts: Plane) -> bool:
+    def is_due(self, surveyed: SurveyedMaps, parts: Plane) -> bool:
         """Whether the model should see this frame, for which the parser has found these probabilities."""
         masks = (resize(one, self.map.trust.shape) for one in (1 - parts[BACKGROUND], parts[SKIN]))
         is_lost = any((one * (1 - self.map.trust - _MOST_DISTRUST)).mean() > _LEAST_LOSS for one in masks)
-        return self.is_old(time_s) or (is_lost and abs(time_s - self.observed_s) >= _SHORTEST_INTERVAL_S)
+        return self.is_old(surveyed) or (
+            is_lost and abs(self.time_s - self.observed_s) >= _SHORTEST_INTERVAL_S
+        )
 
-    def advance(self, image: Plane, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
+    def recall(self, surveyed: SurveyedMaps, time_s: float, motion: PlaneMotion) -> SceneMap | None:
+        """The surveyed map of the next frame, or that of an inbetween before it, moved onto that frame."""
+        passed = [(seen_s, seen) for seen_s, seen in surveyed if self.time_s < seen_s <= time_s]
+        if not passed or motion.margins != Margins():  # the survey has seen the bars, which are filled here
+            return None
+        seen_s, seen = passed[-1]
+        share = (time_s - seen_s) / (time_s - self.time_s)
+        size = self.map.trust.shape
+        sampler = FlowSampler(share * np.moveaxis(motion.flow, 2, 0), size)
+        classes = sampler.linear_planes([resize(one, size) for one in seen])
+        return SceneMap(classes, np.ones(size, np.float32))
+
+    def advance(self, image: Plane, time_s: float, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
         """Move onto the next frame. `replaced` is the share of it that a dissolve has changed."""
         size = image.shape[1:]
         sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), size)
@@ -65,10 +90,10 @@ class SceneTrack:
             nearby[-4] *= _REFILLED_TRUST * (1 - find_mismatch(image, nearby[-3:]))
             planes = lerp(planes, nearby, mismatch)
         trust = planes[-4] * (1 - resize(motion.entered, size)) * np.float32(1 - replaced)
-        return replace(self, map=SceneMap(planes[:-4], trust), image=image)
+        return replace(self, map=SceneMap(planes[:-4], trust), image=image, time_s=time_s)
 
-    def update(self, seen: SceneMap, time_s: float) -> SceneTrack:
+    def update(self, seen: SceneMap) -> SceneTrack:
         """Add the observation of this frame. In a geometric mean, doubt doesn't overturn certainty."""
         new, old = (np.log(one.classes + np.float32(_LEAST_PROBABILITY)) for one in (seen, self.map))
         odds = np.exp(lerp(new, old, _HISTORY_WEIGHT * self.map.trust))
-        return replace(self, map=replace(seen, classes=odds / odds.sum(0)), observed_s=time_s)
+        return replace(self, map=replace(seen, classes=odds / odds.sum(0)), observed_s=self.time_s)

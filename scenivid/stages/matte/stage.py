@@ -19,7 +19,7 @@ from scenivid.perception.scene_map import SceneMap, map_size
 from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.matte.scene_tracking import SceneTrack
+from scenivid.stages.matte.scene_tracking import SceneTrack, SurveyedMaps
 from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
 
@@ -62,6 +62,7 @@ class EstimateMatte(Stage):
         is_painted: bool = False,
         marks_faces: bool = False,
         scene_model: SceneModel | None = None,
+        surveyed: SurveyedMaps = (),
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
@@ -69,13 +70,14 @@ class EstimateMatte(Stage):
         `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes.
         `parser` replaces the one that runs on the CPU.
         `is_painted` says that the skin gets a paint, so that the parser also runs whenever a hand is fast.
-        `marks_faces` adds `Matte.faces`. `scene_model` overrules the parser.
+        `marks_faces` adds `Matte.faces`. `scene_model` overrules the parser, and so do its `surveyed` maps.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
         self._parser = parser or people_parser.people_parser(allow_bf16)
         self._scene_model = scene_model
+        self._surveyed = surveyed
         self._holds = holds
         self._is_painted = is_painted
         self._marks_faces = marks_faces
@@ -115,10 +117,14 @@ class EstimateMatte(Stage):
             replaced = handover.content if handover else 0.0
             if replaced:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(replaced)))
+            renews_scene = False
             if track.scene:
-                track = replace(track, scene=track.scene.advance(self._read_small(source), motion, replaced))
-            is_old = track.scene is not None and track.scene.is_old(float(source.pts[0]))
-            if is_old or track.needs_observation(self._interval, self._is_painted):
+                time_s = float(source.pts[0])
+                recalled = track.scene.recall(self._surveyed, time_s, motion)
+                scene = track.scene.advance(self._read_small(source), time_s, motion, replaced)
+                track = replace(track, scene=scene.update(recalled) if recalled else scene)
+                renews_scene = recalled is not None or scene.is_old(self._surveyed)
+            if renews_scene or track.needs_observation(self._interval, self._is_painted):
                 seen = self._observe(source, track.scene)
                 faces = seen.faces if self._marks_faces else None
                 if faces is not None and track.faces is not None:
@@ -154,12 +160,12 @@ class EstimateMatte(Stage):
     ) -> SceneTrack | None:
         """Run the scene model if that is due, and if there is something to overrule."""
         time_s = float(source.pts[0])
-        if self._scene_model is None or (scene and not scene.is_due(time_s, classes)):
+        if self._scene_model is None or (scene and not scene.is_due(self._surveyed, classes)):
             return scene
         if (classes[people_parser.BACKGROUND] < _PRESENT).mean() < _LEAST_SUBJECTS:
             return None
         seen = SceneMap.observe(self._scene_model, source, self._matte_size)
-        return scene.update(seen, time_s) if scene else SceneTrack(seen, self._read_small(source), time_s)
+        return scene.update(seen) if scene else SceneTrack(seen, self._read_small(source), time_s, time_s)
 
     def _read_small(self, source: Clip | StoredClip) -> Plane:
         return read_rgb(source, map_size(self._matte_size))
