@@ -208,8 +208,8 @@ def scan_video(
         transitions = TransitionDetector()
         time, times, cells = Fraction(0), array("d"), list[Bitmap]()
         for number, clip in enumerate(reader.clips(1)):
-            pixels = conversion.before(clip).array[0]
-            small, time = thumbnail(pixels), clip.pts[0] - info.start
+            frame = conversion.before(clip)
+            small, time = thumbnail(frame), clip.pts[0] - info.start
             times.append(float(time))
             cells.append(fade_cells(small))
             cut = number == 0 or cuts.begins_shot(clip.pts[0])
@@ -217,7 +217,7 @@ def scan_video(
             if cut or transitions.handover.settled_s == float(time):
                 starts.append(time)
             if sampler is not None:
-                sampler.offer(pixels, small, clip.pts[0], len(starts) - 1)
+                sampler.offer(frame.array[0], small, clip.pts[0], len(starts) - 1)
             if number % stride == 0:
                 size = working_size(
                     *display_size(small.shape[0], small.shape[1], info.sample_aspect), THUMBNAIL_SIDE

@@ -15,7 +15,7 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import FlowMatch, Matcher, MotionFrame
 from scenivid.pixels import Clip, Pixels, interleave
-from scenivid.stages.analyse.cuts import CutDetector, read_thumbnail
+from scenivid.stages.analyse.cuts import CutDetector
 from scenivid.stages.analyse.frame_selection import unmatched_fraction
 from scenivid.stages.frame import rgb_to_planes
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
@@ -58,7 +58,7 @@ class AsyncStylizer:
         """Stylize the next frame; input and output are RGB, uint8, [H, W, 3]."""
         planar = np.ascontiguousarray(np.moveaxis(pixels, 2, 0))
         current = self._matcher.frame(_planes(planar))
-        cut = self._cuts.is_cut(read_thumbnail(Clip(planar[None], (Fraction(0),))))
+        (cut,) = self._cuts.cuts(Clip(planar[None], (Fraction(0),)))
         if cut or self._last is None:
             self._wait()
             self._submit(pixels, current)

@@ -19,7 +19,7 @@ import numpy as np
 from scenivid.imaging.letterbox import BarDetector, Bars
 from scenivid.motion.handover import Handover
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector, read_thumbnail
+from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector, thumbnail
 from scenivid.stages.analyse.transitions import TransitionDetector
 from scenivid.stages.bars import clip_luma
 from scenivid.stages.copy_guard import limit_bars
@@ -138,11 +138,11 @@ class ShotTracker:
 
     def observe(self, frame: Clip | StoredClip, checksum: int = 0) -> ShotStatus:
         """Analyse the next frame. `checksum` becomes `SegmentEdges.mark`."""
-        thumbnail, luma, time_s = read_thumbnail(frame), clip_luma(frame), frame.pts[0]
+        small, luma, time_s = thumbnail(frame), clip_luma(frame), frame.pts[0]
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
         before = {**self.state(), "continues": False} if may_end else None
-        lead_in = self._find_cut(thumbnail, time_s)
+        lead_in = self._find_cut(small, time_s)
         self._continues = True
         cut = lead_in is not None
         if lead_in and self._bars is not None:
@@ -154,7 +154,7 @@ class ShotTracker:
             self._bars = detector.narrowed_to(bars)
         handover = Handover()
         if self._transitions is not None:
-            content = thumbnail[bars.content(luma.size, thumbnail.shape[:2])]
+            content = small[bars.content(luma.size, small.shape[:2])]
             if self._first:
                 self._transitions, self._first = self._first, None
             elif lead_in:
@@ -190,11 +190,11 @@ class ShotTracker:
         if self._transitions is not None:
             self._transitions = state.get("transitions", TransitionDetector())
 
-    def _find_cut(self, thumbnail: BgrThumbnail, time_s: Fraction) -> LeadIn | None:
+    def _find_cut(self, small: BgrThumbnail, time_s: Fraction) -> LeadIn | None:
         if self._known is not None:
             return self._known(time_s)
         if self._listed is None:
-            is_cut = self._live_cuts.is_cut(thumbnail)
+            is_cut = self._live_cuts.is_cut(small)
         else:
             is_cut = not self._continues or self._listed(time_s)
         if not is_cut:

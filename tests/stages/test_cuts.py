@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+from scenivid.stages.analyse.cuts import CutDetector
 
 HEIGHT, WIDTH, LENGTH = 90, 160, 8
 
@@ -64,7 +64,7 @@ def test_a_real_cut_into_a_whip_pan_is_found(shared) -> None:
     detector = CutDetector()
     with av.open(str(shared("reels/trucks-grey-shirt.mp4"))) as container:
         images = (frame.to_ndarray(format="rgb24") for frame in container.decode(video=0))
-        cuts = [detector.is_cut(thumbnail(np.moveaxis(image, 2, 0))) for image in images]
+        cuts = [detector.cuts(Clip(np.moveaxis(image, 2, 0)[None], (Fraction(0),))) for image in images]
     assert np.flatnonzero(cuts).tolist() == [0, 70, 130]
 
 

@@ -266,13 +266,13 @@ class FaceSearch:
         first = _flow_planes(frame.source)
         flow = MotionAnalyser(first.luma.shape[0], first.luma.shape[1], "dis", Effort.BRISK)
         flow.step(first, True)
-        shot = ShotEnd(thumbnail(self._frame.array[0]))
+        shot = ShotEnd(thumbnail(self._frame))
         pairs = pairwise(chain([self._frame], self._frames(direction)))
         for frames, (previous, clip) in enumerate(pairs, 1):
             time_s = clip.pts[0] - self._info.start
             earlier, later = sorted(self._index_of(one.pts[0]) for one in (previous, clip))
             is_cut = self._cuts.separate(earlier, later)
-            ending = shot.check(thumbnail(clip.array[0]), float(abs(time_s - self.time_s)), is_cut)
+            ending = shot.check(thumbnail(clip), float(abs(time_s - self.time_s)), is_cut)
             if ending == "cut" or self._cuts.edits.get(later):
                 return
             canvas = Canvas.of(clip)

@@ -19,7 +19,7 @@ from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.consistency import working_size
-from scenivid.pixels import Clip, Pixels, StoredClip, convert_depth
+from scenivid.pixels import Clip, StoredClip
 
 BgrThumbnail = NDArray[np.uint8]
 
@@ -77,7 +77,7 @@ class CutDetector:
 
     def cuts(self, clip: Clip) -> list[bool]:
         """For each frame of `clip`, whether it begins a shot."""
-        return [self.is_cut(thumbnail(frame)) for frame in clip.array]
+        return [self.is_cut(thumbnail(clip.part(index, index + 1))) for index in range(len(clip))]
 
     def is_cut(self, image: BgrThumbnail) -> bool:
         """Whether the next frame begins a shot.
@@ -102,15 +102,8 @@ class CutDetector:
         return _FrameStats(high_pass(thumb), score, float(thumb.std()))
 
 
-def thumbnail(image: Pixels) -> BgrThumbnail:
-    """Convert RGB, [3, H, W], to 8-bit BGR, [h, w, 3], with a longer side of at most `THUMBNAIL_SIDE`."""
-    height, width = working_size(image.shape[1], image.shape[2], THUMBNAIL_SIDE)
-    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in image[::-1]]
-    return np.asarray(cv2.merge([convert_depth(plane, np.uint8) for plane in small]), np.uint8)
-
-
-def read_thumbnail(frame: Clip | StoredClip) -> BgrThumbnail:
-    """The same for one frame of any pixel format."""
+def thumbnail(frame: Clip | StoredClip) -> BgrThumbnail:
+    """Convert one frame to 8-bit BGR, [h, w, 3], with a longer side of at most `THUMBNAIL_SIDE`."""
     height, width = (frame.array if isinstance(frame, Clip) else frame.luma).shape[-2:]
     rgb = read_rgb(frame, working_size(height, width, THUMBNAIL_SIDE))
     return np.asarray(cv2.merge([to_uint8(plane) for plane in rgb[::-1]]), np.uint8)
