@@ -117,7 +117,7 @@ def search_overlays(
             known.append((face, misses + _lies_in(face, covered)))
     return OverlaySearch(
         enclosed & (covered | before.searched),
-        np.where(covered, luma, before.luma) if tiles else before.luma,
+        cv.copyTo(luma, covered, before.luma.copy()) if tiles else before.luma,
         tuple(face for face, _ in known),
         tuple(misses for _, misses in known),
         any(all(face.distance(other) > 2 for other in before.faces) for face in found),
@@ -159,10 +159,11 @@ def _find_pictures(luma: Grey, counts: NDArray[np.bool_], most_shaded: float) ->
 def _find_unsearched(before: OverlaySearch, enclosed: Grey, luma: Grey) -> Grey:
     """1 in the pictures of the overlays that are new, or have changed since they were searched."""
     due = np.zeros_like(enclosed)
-    window = find_window(enclosed, _PICTURE_SIDE)
+    thick = _erode(enclosed, _PICTURE_SIDE)
+    window = find_window(thick, _PICTURE_SIDE)  # thin lettering is never marked as searched, and stays new
     is_new = (cv.absdiff(luma[window], before.luma[window]) > _CHANGED) | (before.searched[window] == 0)
     pictures = _find_pictures(luma[window], is_new & (enclosed[window] > 0), _MOST_UNSEARCHED)
-    due[window] = _erode(pictures & _erode(enclosed[window], _PICTURE_SIDE), _SPECK)
+    due[window] = _erode(pictures & thick[window], _SPECK)
     return due
 
 
