@@ -11,6 +11,7 @@ from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import FacePoint, list_points, split_namings
+from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
@@ -101,10 +102,11 @@ def _open_paths(
         return {}, {}, []
     from scenivid.engine.people.named_faces import locate_named_faces, open_chosen_path
 
+    extras, edits = allow_face_models(settings), locate_edits(source, settings)
+
     def open_path(point: str, follows_head: bool) -> FacePath:
-        extras = allow_face_models(settings)
         return cache.face_path(
-            source, FacePoint.parse(point), settings.reading, None, extras, follows_head=follows_head
+            source, FacePoint.parse(point), settings.reading, None, extras, edits, follows_head
         )
 
     named = locate_named_faces(settings.character, open_path)

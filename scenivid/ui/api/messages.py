@@ -124,7 +124,7 @@ JOB_OPTIONS: dict[str, Any] = {
     "shots": {
         "type": "array",
         "items": {"type": "object", "required": ["at"]},
-        "description": "for jobs only: the entries of --shots, each with `at`, and any of `cut`, "
+        "description": "the entries of --shots, each with `at`, and any of `cut` and, for jobs only, "
         + ", ".join(SHOT_OPTIONS),
     },
 }
