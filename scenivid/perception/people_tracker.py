@@ -22,6 +22,7 @@ from scenivid.perception.faces.identity import Identity, Likeness, Verdict, is_a
 from scenivid.perception.faces.neighbours import exclude_neighbours
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.roster import RosterEntry, match_person
+from scenivid.perception.faces.toys import is_toy
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.hands.tracking import is_hand
@@ -142,7 +143,7 @@ class PeopleTracker:
         for track in tracks:
             step = 1.0 if track.number in sudden else now.step
             seen, head = self._observe(before, now, track, meshes, source, overlays, handover, step)
-            if not self._is_false_face(before, seen, head):
+            if not self._is_false_face(before, seen, head, matte):
                 faces[track.number], heads[track.number] = seen, head
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
@@ -212,10 +213,12 @@ class PeopleTracker:
         replaced = handover.content_share(now.elapsed_s)
         return observe(self.models, seen, head, replaced, now.elapsed_s, step), head
 
-    def _is_false_face(self, before: People, seen: Observation, head: Head) -> bool:
-        """Whether a hand is about to become a person. Somebody who covers their face keeps their track."""
+    def _is_false_face(self, before: People, seen: Observation, head: Head, matte: Matte | None) -> bool:
+        """Whether a toy or a hand is about to become a person. A person who is covered keeps their track."""
         track = seen.track
         is_new = seen.is_seen and all(one.track != track.number for one in before.persons)
+        if is_new and is_toy(head, matte):
+            return True
         # The models of hands take a small, blurred head for a fist.
         is_doubtful = is_new and track.precise.on and not track.has_mesh
         return is_doubtful and self.models.has_hands and is_hand(self.models, head)
