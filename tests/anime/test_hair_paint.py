@@ -1,4 +1,4 @@
-"""The paint of hair keeps what was filmed, whatever the colour model takes the hair for."""
+"""The paint of hair keeps what was filmed, unless the colour model takes the hair for grey."""
 
 import numpy as np
 import pytest
@@ -41,3 +41,12 @@ def test_black_hair_is_deep_but_lighter_than_its_lines(level):
 def test_dyed_hair_keeps_its_chroma(dye):
     paints = mix_paints(np.array([skin_colour(2), dye]), BROWN_HAIRED, DAYLIGHT, CharacterChoices()).paints
     assert np.ptp(paints[1]) >= np.ptp(dye)
+
+
+@pytest.mark.parametrize("tone", [2, 5, 8])
+@pytest.mark.parametrize("kind", [Hair.GREY, Hair.WHITE])
+def test_white_hair_through_which_the_scalp_shows_does_not_get_the_hue_of_skin(tone, kind):
+    colours = PersonColours(tone, 0.5, np.eye(len(Hair))[list(Hair).index(kind)])
+    filmed = np.array([skin_colour(tone), 0.5 * skin_colour(tone) + 0.3])
+    hair = mix_paints(filmed, colours, DAYLIGHT, CharacterChoices()).paints[1]
+    assert np.ptp(hair) < 0.05 and (kind is Hair.GREY or hair @ LUMA > 0.8)

@@ -32,6 +32,10 @@ _FAIR_HAIR = (0.3, 0.55)
 """A factor of dark hair and of fair or vivid hair, and a ramp of the brightest channel between them. The
 first is measured with its sheen, and the second makes up for the lines and shadows that are drawn on it."""
 _HAIR_SATURATION = 1.15
+_SILVER = np.array([0.99, 1.0, 1.03])
+"""The hue of grey and white hair. It is filmed with the scalp that shows through, and would pass for that."""
+_WHITE_HAIR = 0.86
+"""The luma to which white hair is lightened."""
 _BLACK_HAIR = np.array([0.045, 0.045, 0.06])
 """Added to black hair by day, so that its lines show. More would make it milky."""
 _DARK_HAIR = (0.2, 0.02)
@@ -59,6 +63,9 @@ _HAIR_GAINS = (1.0, 2.0)
 """The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
 _DARK_CLASSES = [list(Hair).index(one) for one in (Hair.BLACK, Hair.DARK_BROWN)]
 """Such hair isn't lightened. What is measured of it is mostly sheen and flare, and it would turn grey."""
+_GREY_CLASSES = [list(Hair).index(one) for one in (Hair.GREY, Hair.WHITE)]
+_GREYING = (0.4, 0.75)
+"""A ramp of their probability."""
 _LIGHTEST_HAIR = 0.92
 """The level that this approaches, in the brightest channel."""
 
@@ -288,5 +295,8 @@ def _mix_hair(balanced: Array, own: Complexion, colours: PersonColours, daylight
     luma = hair @ LUMA
     paint = lerp(*_HAIR_LIFT, ramp(hair.max(), *_FAIR_HAIR)) * lerp(luma, hair, _HAIR_SATURATION).clip(0)
     paint += _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR)
+    grey, white = colours.hair_probabilities[_GREY_CLASSES]
+    silver = _SILVER * lerp(paint @ LUMA, max(paint @ LUMA, _WHITE_HAIR), white)
+    paint = lerp(paint, silver, ramp(grey + white, *_GREYING))
     # It was filmed with that cast, and `mix_paints` adds it again.
     return np.asarray(paint * np.exp(-_KEPT_CAST[0] * _measure_cast(skin, own.tone)))
