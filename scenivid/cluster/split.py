@@ -26,10 +26,10 @@ from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Boundary, Journal, read_journal
 from scenivid.engine.resume.work_folder import SCAN_FOLDER, render_in_work_folder, settings_for_resume
-from scenivid.engine.run import Report, fingerprint_of, make_report
+from scenivid.engine.run import Report, fingerprint_of, make_report, prepare_settings
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, resolve_times
+from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
 from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
@@ -108,7 +108,7 @@ def stylize_in_parts(
     """Stylize one video on a pool's workers, split at scene cuts. It raises the errors of `stylize`."""
     started = time.perf_counter()
     target = check_output(output, source, settings.overwrite or settings.update)
-    settings = settings_for_resume(target, resolve_times(source, settings))
+    settings = settings_for_resume(target, prepare_settings(source, settings))
     fingerprint = fingerprint_of(source, settings, lineup=lineup)
 
     def render(journal: Journal) -> tuple[_Coordinator, SplitPlan | None]:

@@ -21,7 +21,13 @@ from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, resolve_times
+from scenivid.engine.settings import (
+    StylizeSettings,
+    field_values,
+    merge_settings,
+    resolve_times,
+    shot_entries,
+)
 from scenivid.engine.shots.entries import ShotEntry
 from scenivid.engine.shots.record import find_earlier, keep_record
 from scenivid.errors import ConfigError, InputError
@@ -132,7 +138,7 @@ def stylize_cached(
         flag = "--resume" if settings.resume else "--update"
         raise ConfigError(f"{flag} needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite or settings.update)
-    settings = settings_for_resume(target, resolve_times(source, settings), stylizer)
+    settings = settings_for_resume(target, prepare_settings(source, settings), stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer, lineup)
 
     def render(journal: Journal) -> tuple[Session, int]:
@@ -155,6 +161,16 @@ def stylize_cached(
     else:
         session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
     return make_report(session, frames, output, time.perf_counter() - started)
+
+
+def prepare_settings(source: Path, settings: StylizeSettings) -> StylizeSettings:
+    """Resolve the times of a run, and track the keyframes of its entries."""
+    settings = resolve_times(source, settings)
+    if not any(entry.painted for entry in shot_entries(settings)):
+        return settings
+    from scenivid.keyframes.shots import track_entries  # slow to import
+
+    return track_entries(source, settings)
 
 
 def add_keyframe_time(report: Report, keyframe_s: float) -> Report:

@@ -32,7 +32,7 @@ from scenivid.keyframe_rendering.correspondences import (
     warp,
 )
 from scenivid.keyframe_rendering.coverage import read_keyframes
-from scenivid.keyframe_rendering.faces.index import FACES_ENTRY
+from scenivid.keyframe_rendering.faces.index import FACES_ENTRY, SAME_TIME_S
 from scenivid.keyframe_rendering.faces.renderer import FaceRenderer, redraw_with_faces
 from scenivid.keyframe_rendering.fades import Fades
 from scenivid.keyframe_rendering.flow import (
@@ -85,11 +85,28 @@ class KeyframeRenderer:
             """Shorter side of the exemplars, in pixels."""
             self._faces = FaceRenderer(path) if FACES_ENTRY in entries else None
             self._fades = Fades.read(entries)
+            self._spans = entries.get(storage.SPANS_ENTRY, np.array([[-np.inf, np.inf]]))
         self._open_cels = lru_cache(2)(lambda file: CelRenderer.open(file, self._faces))
         self._cache = storage.FrameCache() if indexed else None
         keyframes = read_keyframes(path)
         self.transparent = keyframes is not None and keyframes.transparent
         """Whether the result is a layer with alpha."""
+
+    def has_paint(self, first_s: float, last_s: float) -> bool:
+        """Whether any frame between two presentation times has. A layer stays within its own shots."""
+        starts, ends = (self._spans - SAME_TIME_S).T
+        return bool(((starts <= last_s) & (first_s < ends)).any())
+
+    def identify(self, first_s: float, last_s: float) -> list[str]:
+        """All that the frames between two presentation times are rendered from; nothing without paint."""
+        if not self.has_paint(first_s, last_s):
+            return []
+        first, end = np.searchsorted(self._seconds, np.add((first_s, last_s), SAME_TIME_S))
+        names = dict.fromkeys(file.name for file in self._files[max(first - 1, 0) : end])  # each is a digest
+        fades = self._fades.rows
+        fades = fades[(first_s - SAME_TIME_S < fades["time_s"]) & (fades["time_s"] < last_s + SAME_TIME_S)]
+        faces = self._faces.identify(first_s, last_s) if self._faces else ""
+        return [*names, str(self.short_side), repr(fades.tolist()), faces]
 
     def render_planes(self, rgb: Plane, time: Fraction) -> Plane:
         """Like `render`, for float RGB planes, [3, H, W] in [0, 1]."""
@@ -107,6 +124,8 @@ class KeyframeRenderer:
         Raises:
             CheckpointError: a file of tracking results is missing or damaged.
         """
+        if not self.has_paint(float(time), float(time)):
+            return np.zeros((*image.shape[:2], 4), np.uint8)
         if fade := self._fades.at(float(time)):
             return fade.apply(self._render_unfaded(fade.undo(image), time))
         return self._render_unfaded(image, time)

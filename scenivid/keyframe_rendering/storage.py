@@ -38,6 +38,8 @@ from scenivid.pixels import Bitmap
 
 FRAME_CACHE_SUFFIX = ".frames"
 """Suffix of the cache's folders: the rendered frames of an interval, or the steps of planning a shot."""
+SPANS_ENTRY = "spans"
+"""In the index of a layer, the presentation times at which each shot with paint begins and ends, [n, 2]."""
 _FRAME_CACHE_BYTES = 10**9
 """Limit for one run: about 640 frames of 960 × 540. Compressing them would add a tenth to rendering time."""
 _MIN_FREE_BYTES = 5 * 10**9
@@ -146,7 +148,7 @@ def save_index(
 
     Args:
         intervals: the files of intervals and of cel shots, in order of time and in the folder of `path`.
-        extras: further entries with their names: those of `Fades`, and those that `faces.index` describes.
+        extras: further named entries: `SPANS_ENTRY`, those of `Fades`, and those of `faces.index`.
 
     Raises:
         CheckpointError: one of these files is damaged.
@@ -159,7 +161,7 @@ def save_index(
                 values.append(entries[name])
     with create_archive(path) as put:
         for name, values in columns.items():
-            put(name, np.concatenate(values))
+            put(name, np.concatenate(values) if values else np.zeros(0))
         put("shots", np.repeat(np.arange(len(intervals)), [len(order) for order in columns["order"]]))
         put("stretches", np.array([interval.name for interval in intervals]))
         put("short_side", np.array(short_side))

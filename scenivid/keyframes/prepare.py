@@ -19,11 +19,13 @@ from tempfile import TemporaryDirectory
 from typing import Literal
 
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframes
+from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
-from scenivid.keyframe_rendering.storage import save_index
+from scenivid.keyframe_rendering.storage import SPANS_ENTRY, save_index
 from scenivid.keyframes.cache import IndexManifest, cache_path, load_manifest, trim_cache
 from scenivid.keyframes.cels.plan import CELS_VERSION, plan_shots
 from scenivid.keyframes.faces.plan import describe_missing_models, identify_face_models, plan_faces
@@ -45,12 +47,14 @@ from scenivid.perception.people_parser import release_parser
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.video.container import is_pipe
 from scenivid.video.frame_clock import FrameClock
-from scenivid.video.open import probe
+from scenivid.video.open import open_video, probe
 
 ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]
 """Opens a progress display, given its title and its unit."""
 _Side = int | Literal["auto", "full"]
 """An inference size."""
+_INDEX_VERSION = 2
+"""Raise this when an index gets other contents from the same parts."""
 _MIN_COVERAGE = 0.6
 """Fraction of a shot's content that the keyframes must cover; below it, another keyframe is recommended."""
 _MAX_LISTED_SHOTS = 4
@@ -124,7 +128,9 @@ def keyframe_settings(
     )
     # All indices of the same images share a stem, by which a stopped run finds the one that it began with.
     stem = cache_path(source, settings, (part for image in images for part in image.identify()))
-    variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models, *decoding))
+    variant = repr(
+        (_INDEX_VERSION, CELS_VERSION, propagation, cel_side, flow_side, request.face_models, *decoding)
+    )
     index = stem.with_suffix(f".method-{hashlib.sha256(variant.encode()).hexdigest()[:8]}.npz")
     if manifest := load_manifest(index):
         _log_notes(manifest.warnings, logging.WARNING)
@@ -186,6 +192,8 @@ def _build_index(
         for side in (request.flow_side, request.cel_side)
     )
     keyframes = [replace(keyframe, size=flow_size, is_layer=transparent) for keyframe in placed]
+    elsewhere = _find_elsewhere(keyframes, request, scan) if transparent else []
+    keyframes = [one for one in keyframes if one not in elsewhere]
     scan = replace(scan, fades=scan.fades.without([float(keyframe.sample.time) for keyframe in keyframes]))
     sampler.undo_fades(scan.fades)
     for keyframe in keyframes:
@@ -197,12 +205,11 @@ def _build_index(
     keyframes = [one for one in keyframes if one not in ignored]
     in_use = [replace(one, size=cel_size) if one.sample.shot in cel_shots else one for one in keyframes]
 
-    positions = tuple(
-        Keyframe(one.path.name, *_locate(one.sample.time, scan), one.panel) for one in keyframes
-    )
+    listed = sorted([*keyframes, *elsewhere], key=lambda one: one.sample.time)
+    positions = tuple(Keyframe(one.path.name, *_locate(one.sample.time, scan), one.panel) for one in listed)
     notes = [
         f"{one.name} is painted over {format_time(at.time)} (frame {at.frame}), according to {one.method}"
-        for one, at in zip(keyframes, positions, strict=True)
+        for one, at in zip(listed, positions, strict=True)
     ]
     notes += [
         f"{one.name} is not used, because cels can't come from beyond the trimmed range:"
@@ -215,8 +222,13 @@ def _build_index(
         notes += describe_missing_models(keyframes)
     _log_notes(notes)
 
-    cel_frames = sum(len(scan.presentation_times(shot)) for shot in cel_shots)
-    _announce_steps(open_progress, cel_frames, len(scan.times) - cel_frames, bool(request.face_models))
+    # Matched to another shot, a layer's strokes would land on whatever has their place there.
+    shots = {one.sample.shot for one in keyframes} if transparent else {*range(len(scan.shot_starts))}
+    flow_shots = shots - cel_shots
+    cel_frames, flow_frames = (
+        sum(len(scan.presentation_times(shot)) for shot in own) for own in (cel_shots, flow_shots)
+    )
+    _announce_steps(open_progress, cel_frames, flow_frames, bool(request.face_models))
     # Parts are cached by what they depend on, so that a new keyframe leaves the others as they are.
     part_path = request.locate_part
     by_shot: dict[int, list[Path]] = {}
@@ -224,13 +236,16 @@ def _build_index(
         with open_progress(CELS, "steps") as progress:
             cels = [keyframe for keyframe in in_use if keyframe.sample.shot in cel_shots]
             by_shot |= plan_shots(source, settings, scan, cels, part_path, progress)
-    if len(cel_shots) < len(scan.shot_starts):
+    if flow_shots:
+        skipped = {*range(len(scan.shot_starts))} - flow_shots
         with open_progress(FLOW, "frames") as progress:
-            by_shot |= propagate_keyframes(sampler, keyframes, cel_shots, scan.fades, part_path, progress)
+            by_shot |= propagate_keyframes(sampler, keyframes, skipped, scan.fades, part_path, progress)
     files = [file for shot in sorted(by_shot) for file in by_shot[shot]]
 
     uncertain = _find_uncertain(files, scan)
     entries, poses = scan.fades.as_entries(), []
+    if transparent:
+        entries = chain(entries, [(SPANS_ENTRY, _list_spans(scan, sorted(shots)))])
     if models := request.face_models:
         with open_progress(FACES, "frames") as progress:
             faces = plan_faces(
@@ -249,6 +264,31 @@ def _build_index(
     summary = Keyframes(positions, uncertain, transparent, tuple(sorted(cel_shots)))
     save_index(files, summary, min(cel_size if cel_shots else flow_size), index, entries)
     return IndexManifest(notes, [file.name for file in (*files, *poses)], warnings)
+
+
+def _find_elsewhere(
+    keyframes: Sequence[SampledKeyframe], request: _Request, scan: VideoOverview
+) -> list[SampledKeyframe]:
+    """The keyframes that a cut separates from the range of `--start` and `--duration`."""
+    times = [one.sample.time - scan.info.start for one in keyframes]
+    if all(scan.shot_starts[0] <= time <= scan.end for time in times):
+        return []
+    settings = request.settings
+    frame_at = FrameClock(request.source, settings.reading).starts.frame_at
+    first, last = frame_at(scan.shot_starts[0]), frame_at(scan.end)
+    with open_video(request.source, settings.decoder, None, None, settings.reading) as reader:
+        cuts = SourceCuts(reader, settings.reading, settings.lut)
+        return [
+            keyframe
+            for keyframe, frame in zip(keyframes, map(frame_at, times), strict=True)
+            if cuts.separate(frame, first) or cuts.separate(last, frame)
+        ]
+
+
+def _list_spans(scan: VideoOverview, shots: Sequence[int]) -> NDArray[np.float64]:
+    """The `SPANS_ENTRY` of these shots. The first and the last shot continue beyond the range."""
+    edges = [-np.inf, *(float(start + scan.info.start) for start in scan.shot_starts[1:]), np.inf]
+    return np.array([edges[shot : shot + 2] for shot in shots]).reshape(-1, 2)
 
 
 def _locate(time: Fraction, scan: VideoOverview) -> tuple[float, int]:
@@ -286,7 +326,7 @@ def _describe_unpainted_shots(
     others = count - len(painted)
     summary = f"{len(painted)} of {count} shots have a keyframe; the other {others if others > 1 else 'one'}"
     if transparent:
-        return [f"{summary} will get paint where views repeat"]
+        return [f"{summary} will get no paint"]
     lines = [f"{summary} will be synthesized in the same style"]
     reference = np.concatenate([cell_descriptors(keyframe.example.source) for keyframe in keyframes])
     by_shot: dict[int, list[float]] = {}

@@ -136,7 +136,7 @@ def find_least_certain(
     if turn_s is not None:
         nearest = int(np.argmin([abs(Fraction(time) - turn_s) for time in times]))
         return Fraction(times[nearest]), unmatched[nearest]
-    if (worst := max(unmatched)) < _MIN_UNMATCHED:
+    if (worst := max(unmatched, default=0.0)) < _MIN_UNMATCHED:
         return None
     groups = groupby(range(len(times)), lambda index: unmatched[index] >= _NEAR_WORST * worst)
     longest = max((list(run) for is_uncertain, run in groups if is_uncertain), key=len)

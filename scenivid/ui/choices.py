@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import field, fields, make_dataclass, replace
 from fractions import Fraction
@@ -17,7 +16,7 @@ from pydantic import Field, StrictBool
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import default_style, find_unwanted_effects
-from scenivid.engine.people.face_point import check_characters, check_face_points, list_points
+from scenivid.engine.people.face_point import add_time, check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
 from scenivid.engine.shots.entries import errors_at, read_entries
 from scenivid.errors import ConfigError
@@ -169,7 +168,7 @@ class Choices(_StyleOptions):
     def _add_times(self, values: tuple[str, ...] | None) -> tuple[str, ...] | None:
         """Give each point a time, because previews have no `start` to default to."""
         time = format_value(self.start or 0)
-        return values and tuple(re.sub("%(?=:|$)", f"%@{time}", value) for value in values)
+        return values and tuple(add_time(value, time) for value in values)
 
     @classmethod
     def from_json(cls, values: Mapping[str, Any], is_job: bool = False) -> Choices:
@@ -216,6 +215,8 @@ class Choices(_StyleOptions):
         values = {name: getattr(self, name) for name in _UPLOAD_OPTIONS}
         for index, entry in enumerate(self.shots or ()):
             values |= {upload_key(index, name): entry.get(name) for name in _UPLOAD_OPTIONS}
+            for number, image in enumerate(entry.get("painted") or ()):
+                values[upload_key(index, f"painted.{number}")] = image.partition("@")[0]
         return {key: value for key, value in values.items() if _is_upload(value)}
 
     @property

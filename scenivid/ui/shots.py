@@ -12,7 +12,7 @@ from scenivid.styles.paths import names_file
 
 SHOTS_FILE = "shots.toml"
 """The file that a job's equivalent command reads."""
-_LISTS = "keep_face", "character"
+_LISTS = "keep_face", "character", "painted"
 """The options for which null is an empty list. For a file, it is the word none."""
 Entries = tuple[Mapping[str, Any], ...]
 
@@ -33,6 +33,9 @@ def with_files(entries: Entries, files: Mapping[str, Path]) -> list[dict[str, An
     resolved = []
     for index, entry in enumerate(entries):
         values = {name: files.get(upload_key(index, name), value) for name, value in entry.items()}
+        if painted := entry.get("painted"):
+            images = (files.get(upload_key(index, f"painted.{number}")) for number in range(len(painted)))
+            values["painted"] = [_with_file(*pair) for pair in zip(painted, images, strict=True)]
         if names_file(entry.get("style", "")):
             values["style"] = Path(entry["style"]).absolute()
         resolved.append(values)
@@ -46,6 +49,12 @@ def format_shots(entries: Entries, files: Mapping[str, Path]) -> str:
         for entry in with_files(entries, files)
     )
     return "\n".join(f"[[shot]]\n{format_toml(table)}" for table in tables)
+
+
+def _with_file(keyframe: str, file: Path | None) -> str:
+    """Replace the upload in `NAME[@TIME]`."""
+    name, *time = keyframe.partition("@")
+    return "".join([str(file or name), *time])
 
 
 def _as_toml(name: str, value: object) -> object:

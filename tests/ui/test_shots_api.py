@@ -51,6 +51,17 @@ def test_a_job_gets_its_shots_with_the_paths_of_their_uploads(client, source, ch
     assert client.delete(f"/api/uploads/{mask.removeprefix('upload:')}").status_code == 422  # it is in use
 
 
+def test_the_keyframes_of_a_shot_are_uploads(client, source, children, tmp_path):
+    Image.new("RGBA", (8, 8)).save(tmp_path / "layer.png")
+    layer = upload(client, tmp_path / "layer.png")
+    render(client, source, shots=[{"at": 0, "painted": [f"{layer}@0.1"]}])
+    (painted,) = children.settings().shots[0].painted
+    assert Path(painted.removesuffix("@0.1")).read_bytes() == (tmp_path / "layer.png").read_bytes()
+    for file in str(tmp_path / "layer.png"), [str(tmp_path / "layer.png")]:
+        answer = client.post("/api/jobs", json={"source": source, "shots": [{"at": 0, "painted": file}]})
+        assert answer.status_code == 422 and "uploads" in answer.json()["error"]
+
+
 def test_null_in_a_shot_is_refused_at_once_or_reaches_the_job_as_nothing(client, source, children):
     accepted = set()
     for name in "at", "cut", *LOOK_OPTIONS:

@@ -47,7 +47,10 @@ _IGNORED_SETTINGS = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
-LOCAL_SETTINGS = ("named_faces",)
+LOCAL_SETTINGS = (
+    "carried",
+    "named_faces",
+)
 """Stored settings that change only some shots; see `shots.local_inputs`."""
 _INPUT_SETTINGS = ("mask", "painted_film", "shots")
 """Settings that hold results of `identify_input`."""
@@ -211,7 +214,10 @@ def stored_settings(
 def digest_look(stored: Mapping[str, Any]) -> str:
     """Digest those of the `Fingerprint.settings` that determine the frames of every shot without an entry."""
     ignored = "shots", "audio", *LOCAL_SETTINGS
-    return digest_json({name: value for name, value in stored.items() if name not in ignored})
+    look = {name: value for name, value in stored.items() if name not in ignored}
+    if stored.get("carried") and str(look["style"]).endswith(".npz"):  # the index stands in for a style
+        look |= {"style": "painted", "network": None}
+    return digest_json(look)
 
 
 def digest_looks(
@@ -236,6 +242,8 @@ def digest_looks(
                 raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
         if namings := split_namings(entry.options.get("character"))[1]:
             stored["own_named_faces"] = [entry.time_text, *namings]
+        if shot.carried != settings.carried:
+            stored["own_keyframes"] = stored["carried"]
         digests.append(digest_look(stored))
     return digests
 

@@ -21,10 +21,11 @@ from scenivid.machine.arguments import describe_value
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.times import Time
 from scenivid.machine.toml import read_toml
-from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS
+from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS, PROPAGATIONS
 from scenivid.video.frame_clock import FrameClock
 
-_KEYS = ("at", "cut", *(name.replace("_", "-") for name in LOOK_OPTIONS))
+KEYFRAME_KEYS = "painted", "propagation"
+_KEYS = ("at", "cut", *KEYFRAME_KEYS, *(name.replace("_", "-") for name in LOOK_OPTIONS))
 _POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters}
 
 
@@ -37,9 +38,16 @@ class ShotEntry:
     cut: bool | None = None
     """Whether a shot begins at that time, whatever is detected; None leaves that to the detection."""
     options: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """Values for some of `LOOK_OPTIONS`."""
+    """Values for some of `LOOK_OPTIONS` and `KEYFRAME_KEYS`."""
     place: str = field(default="", compare=False)
     """Names the entry in errors."""
+    index: Path | None = None
+    """The file in which `track_entries` has stored the tracking of its keyframes."""
+
+    @property
+    def painted(self) -> tuple[str, ...]:
+        """Its keyframes, as values of `--painted`."""
+        return tuple(self.options.get("painted", ()))
 
     @property
     def has_effect(self) -> bool:
@@ -49,7 +57,7 @@ class ShotEntry:
     def look_key(self) -> str:
         """Entries with the same key give the same settings. A point defaults to the time of its entry."""
         has_points = any(name in self.options for name in _POINT_CHECKS)
-        return repr((self.options, self.at if has_points else None))
+        return repr((self.options, self.at if has_points else None, self.index))
 
     def as_json(self) -> dict[str, Any]:
         """The entry as `read_entries` takes it."""
@@ -153,12 +161,20 @@ def _read_entry(table: object, place: str, folder: Path) -> ShotEntry:
         at = convert_time("at", str(given) if isinstance(given, datetime.time) else given)
         cut = check_toml_flag("cut", values.pop("cut")) if "cut" in values else None
         options = {name: _check_option(name, value, folder) for name, value in values.items()}
+        if "propagation" in options and not options.get("painted"):
+            raise ConfigError("propagation needs keyframes: add painted to this entry")
     return ShotEntry(Fraction(str(at)) if isinstance(at, int | float) else at, cut, options, place)
 
 
 def _check_option(name: str, value: Any, folder: Path) -> Any:
     """Return the value for `StylizeSettings`. Files are looked for in `folder` first."""
     key = name.replace("_", "-")
+    if name == "painted":
+        return _check_painted(value, folder)
+    if name == "propagation":
+        if value not in PROPAGATIONS:
+            raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {value!r}")
+        return value
     if name not in LOOK_OPTIONS:
         raise _refuse_key(key, name in OPTIONS)
     if name in _POINT_CHECKS:
@@ -176,6 +192,19 @@ def _check_option(name: str, value: Any, folder: Path) -> Any:
         raise ConfigError(EMPTY_STYLE if name == "style" else f"{key} is empty")
     is_name = not is_file and not Path(text).suffix
     return text if is_name or not (folder / text).exists() else str(folder / text)
+
+
+def _check_painted(value: object, folder: Path) -> tuple[str, ...]:
+    """Read one value of `--painted` or a list. With none, the shot loses the run's keyframes."""
+    items = () if value in (None, "none") else value if isinstance(value, list | tuple) else [value]
+    painted = []
+    for item in items:
+        if not isinstance(item, str | os.PathLike) or not os.fspath(item).strip():
+            raise ConfigError(f"painted must be a path or a list of paths, got {describe_value(item)}")
+        text = expand_home(os.fspath(item))
+        is_near = any((folder / name).exists() for name in (text, text.rpartition("@")[0] or text))
+        painted.append(str(folder / text) if is_near else text)
+    return tuple(painted)
 
 
 def _refuse_key(key: str, is_option: bool) -> ConfigError:

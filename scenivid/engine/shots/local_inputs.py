@@ -6,13 +6,19 @@ A new kind needs an entry there, and a method here that `digest` calls.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from fractions import Fraction
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
 from scenivid.engine.resume.fingerprint import digest_json
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.video.frame_clock import FrameClock
+
+if TYPE_CHECKING:
+    from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 
 
 @dataclass(frozen=True)
@@ -22,6 +28,9 @@ class LocalInputs:
     clock: FrameClock
     cuts: SourceCuts
     """With the edits of `--shots`."""
+    origin_s: Fraction
+    """The presentation time of the source's first frame."""
+    _renderers: dict[Path, KeyframeRenderer] = field(default_factory=dict)
 
     def digest(self, look: str, settings: StylizeSettings, frames: range) -> str:
         """Identify all that a shot's frames depend on. Without local inputs, that is its `look`.
@@ -30,9 +39,23 @@ class LocalInputs:
             settings: those of the shot, with their times in seconds.
             frames: the source's frames that the run has of the shot. Those of the last have no end.
         """
-        inputs = {"named_faces": self._list_namings(settings, frames)}
+        inputs = {
+            "named_faces": self._list_namings(settings, frames),
+            "carried": self._identify_paint(settings, frames),
+        }
         inputs = {name: values for name, values in inputs.items() if values}
         return digest_json([look, inputs]) if inputs else look
+
+    def _identify_paint(self, settings: StylizeSettings, frames: range) -> list[str]:
+        if (index := settings.carried) is None:
+            return []
+        from scenivid.keyframe_rendering.renderer import KeyframeRenderer  # slow to import
+
+        if index not in self._renderers:
+            self._renderers[index] = KeyframeRenderer(index)
+        starts = self.clock.starts
+        ends = frames[0], min(frames[-1], starts.count - 1)
+        return self._renderers[index].identify(*(float(self.origin_s + starts.seconds(one)) for one in ends))
 
     def _list_namings(self, settings: StylizeSettings, frames: range) -> list[str]:
         """Those in the shot itself, and in the shots of the points that say who its people are."""

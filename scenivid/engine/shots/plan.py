@@ -199,7 +199,7 @@ class ShotPlanner:
 
     @cached_property
     def _local_inputs(self) -> LocalInputs:
-        return LocalInputs(self._clock, self._source_cuts)
+        return LocalInputs(self._clock, self._source_cuts, self.reader.info.start)
 
     @cached_property
     def _run_look(self) -> str:

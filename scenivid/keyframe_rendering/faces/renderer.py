@@ -57,6 +57,14 @@ class FaceRenderer:
                 used.append((weight, faces[["poses", "row", "checksum"]].tolist()))
         return f"-{zlib.crc32(repr(used).encode()):08x}" if used else ""
 
+    def identify(self, first_s: float, last_s: float) -> str:
+        """As `cache_key`, for all frames between two presentation times. It reads no poses."""
+        rows = self._rows_between(first_s, last_s)
+        used = self._faces[["poses", "row", "person", "checksum"]]
+        in_shots = used[np.isin(used["poses"], used["poses"][rows["face"]])]
+        drawn = rows[["time_s", "row", "weight"]].tolist(), used[rows["face"]].tolist(), in_shots.tolist()
+        return f"{zlib.crc32(repr(drawn).encode()):08x}" if len(rows) else ""
+
     def find(self, image: Bitmap, time_s: float, interval_s: Array) -> list[Appearance]:
         """Return the people in a frame from back to front, given the first and last time of its interval."""
         rows = self._rows_at(time_s)
@@ -96,7 +104,10 @@ class FaceRenderer:
         return [layer for layer in layers if layer]
 
     def _rows_at(self, time_s: float) -> Array:
-        first, end = np.searchsorted(self._times, (time_s - index.SAME_TIME_S, time_s + index.SAME_TIME_S))
+        return self._rows_between(time_s, time_s)
+
+    def _rows_between(self, first_s: float, last_s: float) -> Array:
+        first, end = np.searchsorted(self._times, (first_s - index.SAME_TIME_S, last_s + index.SAME_TIME_S))
         return self._schedule[first:end]
 
     def _gather(self, rows: Array, bounding: list[int]) -> Appearance:

@@ -1,0 +1,90 @@
+"""Tracks the keyframes of the entries of `--shots`, each through its own shot."""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import replace
+from pathlib import Path
+
+from scenivid.engine.settings import StylizeSettings, shot_entries
+from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.engine.shots.entries import ShotEntry, errors_at, list_edits, locate_entries
+from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.errors import ConfigError
+from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.keyframes.files import PaintedImage, list_painted
+from scenivid.keyframes.prepare import keyframe_settings
+from scenivid.machine.times import FrameCount
+from scenivid.video.frame_clock import FrameClock
+from scenivid.video.open import open_video
+
+_SEARCHED_FRAMES = 250
+"""Frames that are searched for a cut at a time, so that a long source isn't read to its end."""
+_log = logging.getLogger(__name__)
+
+
+def track_entries(source: Path, settings: StylizeSettings) -> StylizeSettings:
+    """Give an `index` to each entry that has keyframes, unless its shot is outside the run's range.
+
+    Raises:
+        ConfigError: a keyframe belongs to another shot.
+        DataError, InputError: as in `keyframe_settings`.
+    """
+    clock = FrameClock(source, settings.reading)
+    located = locate_entries(shot_entries(settings), clock)
+    window = clock.starts.window(settings.start, settings.duration)
+    pending = []
+    with open_video(source, settings.decoder, None, None, settings.reading) as reader:
+        cuts = SourceCuts(reader, settings.reading, settings.lut, list_edits(located))
+        for frame, entry in located:
+            if (
+                entry.painted
+                and window
+                and not (cuts.separate(frame, window[0]) or cuts.separate(window[-1], frame))
+            ):
+                with errors_at(entry.place):
+                    images = list_painted(entry.painted, clock)
+                pending.append((entry, images, _find_shot(cuts, frame, clock.starts.count)))
+    tracked = {
+        id(entry): _track(source, settings, entry, images, frames, clock) for entry, images, frames in pending
+    }
+    return replace(settings, shots=[tracked.get(id(entry), entry) for entry in shot_entries(settings)])
+
+
+def _track(
+    source: Path,
+    settings: StylizeSettings,
+    entry: ShotEntry,
+    images: list[PaintedImage],
+    frames: range,
+    clock: FrameClock,
+) -> ShotEntry:
+    """The whole shot is tracked, so that an excerpt has the same paint."""
+    _log.info("%s: tracking its keyframes through %d frames", entry.place, len(frames))
+    start = clock.seconds(FrameCount(frames[0]))
+    end = clock.duration if frames.stop == clock.starts.count else clock.seconds(FrameCount(frames.stop))
+    shot = replace(settings_for_entry(settings, entry), start=start, duration=end - start, end=None)
+    with errors_at(entry.place):
+        propagation = entry.options.get("propagation", "auto")
+        index = keyframe_settings(source, images, shot, propagation=propagation).carried
+        keyframes = read_keyframes(index)
+        assert keyframes is not None
+        for keyframe in keyframes.placed:
+            if clock.starts.frame_at(keyframe.time) not in frames:
+                raise ConfigError(
+                    f"{keyframe.file} is painted over frame {keyframe.frame}, but this shot has the frames"
+                    f" {frames[0]} to {frames[-1]}: move it to the entry of its own shot"
+                )
+    return replace(entry, index=index)
+
+
+def _find_shot(cuts: SourceCuts, frame: int, count: int) -> range:
+    """The frames of the shot that contains one, in a source with `count` frames."""
+    earlier = (
+        cuts.between(max(last - _SEARCHED_FRAMES, 0), last) for last in range(frame, 0, -_SEARCHED_FRAMES)
+    )
+    later = (
+        cuts.between(first, min(first + _SEARCHED_FRAMES, count - 1))
+        for first in range(frame, count, _SEARCHED_FRAMES)
+    )
+    return range(next(filter(None, earlier), [0])[-1], next(filter(None, later), [count])[0])
