@@ -11,6 +11,7 @@ from small_runs import read
 from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_and_tensors, write
 
 from scenivid import frames
+from scenivid.anime.faces.cast import Kept
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.keyframes.faces.capture import to_canvas
 from scenivid.perception import people_parser as parts
@@ -106,7 +107,7 @@ def test_a_banner_below_the_chin_leaves_a_black_and_white_face_grey(opacity):
 
 
 def test_both_pipelines_keep_the_same_face(talk, device, monkeypatch):
-    monkeypatch.setattr("scenivid.stages.persons.stage.FollowPersons._ask", lambda *_: None)
+    monkeypatch.setattr("scenivid.stages.persons.stage.FollowPersons._ask", lambda *_: Kept())
     settings = StylizeSettings(style="anime", sky="keep", batch=4)
     planes, tensors = _by_planes_and_tensors(talk, settings, device)
     assert np.abs(planes - tensors).mean() < 1.5

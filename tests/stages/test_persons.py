@@ -15,7 +15,7 @@ from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
-from scenivid.anime.faces.cast import Role
+from scenivid.anime.faces.cast import Kept, Role
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.anime.paints.palette import Complexion
 from scenivid.engine.memory_fallback import MemoryFallback
@@ -201,11 +201,16 @@ def test_a_role_is_painted_before_its_face_is_redrawn():
     assert shot.film(Figure(tone=7)).frame.paints.skin.opacity.max() > 0.9
 
 
-def test_a_kept_person_gets_no_paint_and_their_neighbour_does():
-    shot = Shot(choose=lambda _, person, __: None if person.place.centre[0] < 0.5 else CharacterChoices())
-    shot.film(Figure(80), Figure(240), frames=3)
-    change = np.abs(shot.draw() - shot.draw(painted=False))
-    assert change[[FACE_Y, HAND_Y], 80].max() < 0.01 and change[FACE_Y, 240].max() > 0.1
+@pytest.mark.parametrize("tone", [2, 8])
+def test_a_kept_person_has_the_paints_of_their_character(tone):
+    red = CharacterChoices(hair=(1, 0, 0))
+    drawn, kept = (
+        Shot(choose=lambda *_, answer=answer: answer).film(Figure(tone=tone), frames=3)
+        for answer in (red, Kept(red))
+    )
+    assert kept.frame.casts[0].is_kept(0) and kept.draw()[HAIR_Y, LIT_X, 0] > 0.9
+    assert np.abs(kept.draw() - drawn.draw())[[FACE_Y, HAND_Y], 80].max() < 0.02
+    assert np.abs(kept.draw() - kept.draw(painted=False))[FACE_Y, 80].max() > 0.03
 
 
 @pytest.mark.parametrize("handover", [Handover(), Handover(1, 0)])
@@ -398,11 +403,6 @@ def test_a_preview_takes_over_the_persons_of_the_run_and_adds_the_choices():
         first=run.stage.state().for_preview(), choose=lambda *_: CharacterChoices(hair=(1, 0, 0))
     ).film(away)
     assert np.abs(preview.face() - run.face()).max() < 0.01 and preview.draw()[HAIR_Y, LIT_X, 0] > 0.9
-
-
-def test_a_preview_takes_over_no_paint_for_a_kept_face():
-    first = Shot().film(Figure()).stage.state().for_preview()
-    assert not Shot(first=first, choose=lambda *_: None).film(Figure()).frame.paints.skin.opacity.any()
 
 
 def test_two_heads_that_touch_keep_their_paints_between_searches():

@@ -30,6 +30,13 @@ class Role:
 NO_ROLE = Role()
 
 
+@dataclass(frozen=True)
+class Kept:
+    """Stands for the choices of a person whose face is left undrawn. Their paints still apply."""
+
+    choices: CharacterChoices = CharacterChoices()
+
+
 @dataclass(frozen=True, eq=False)
 class Cast:
     """The tracker's result, with what the survey has decided and the user has chosen for each person."""
@@ -46,10 +53,16 @@ class Cast:
     """By the number of each person who has `Looks`, the index of the current one for each trait."""
     restyled: tuple[int, ...] = ()
     """The numbers of those whose look, or whose named role, has changed since the previous frame."""
+    kept_choices: Mapping[int, CharacterChoices] = field(default_factory=dict)
+    """`Kept.choices`, by the number of each person for whom `choices` has None."""
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)
 
     def is_kept(self, number: int) -> bool:
-        """Whether `--keep-face` leaves this person as `scene` draws them."""
+        """Whether `--keep-face` leaves this person's filmed features."""
         return number in self.choices and self.choices[number] is None
+
+    def paint_choices(self, number: int) -> CharacterChoices:
+        """The choices that a person's paints follow, whether or not their face is drawn."""
+        return self.choices.get(number) or self.kept_choices.get(number) or CharacterChoices()

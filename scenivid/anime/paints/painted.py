@@ -53,10 +53,6 @@ class PersonPaints:
         )
         return replace(self, swatches=swatches, target=target)
 
-    def remove(self) -> PersonPaints:
-        """Stop painting at once."""
-        return replace(self, swatches=replace(self.swatches, opacity=np.zeros(2)))
-
     def settle(self, elapsed_s: float, handed_over: float) -> PersonPaints:
         """Move the swatches towards their target, by at least the share `handed_over`."""
         slow, fast = (

@@ -186,7 +186,6 @@ class PaintMixer:
             number: one.settle(elapsed_s, max(handed_over, recast.get(number, 0)))
             for number, one in persons.items()
         }
-        persons |= {number: one.remove() for number, one in persons.items() if cast.is_kept(number)}
         if moved.map is None or not persons:
             return self._map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over, is_restyled)
@@ -215,7 +214,7 @@ class PaintMixer:
                 frame.add_lit_skin(head, person, cast.people.persons),
                 person.place,
                 frame.light,
-                cast.choices[person.number],
+                cast.paint_choices(person.number),
                 cast.role(person.number).complexion,
                 person.role is not None or seen.visibility.mesh.on or seen.visibility.shows_eye,
             )
@@ -230,7 +229,7 @@ class PaintMixer:
         head: FilmedHead,
         place: HeadPlace,
         light: SceneLight,
-        choices: CharacterChoices | None,
+        choices: CharacterChoices,
         complexion: Complexion | None,
         is_confirmed: bool,
     ) -> PersonPaints:
@@ -240,9 +239,7 @@ class PaintMixer:
         if known is not None:
             views += min(known.views, _SETTLED_VIEWS)
             colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
-        automatic = self.automatic and choices is not None  # a paint would flatten a kept face's features
-        choices = choices or CharacterChoices()
-        target = mix_paints(head.filmed, colours, light, choices, automatic, complexion)
+        target = mix_paints(head.filmed, colours, light, choices, self.automatic, complexion)
         if not is_confirmed and not (known and known.target.opacity[0]):
             target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
@@ -261,7 +258,7 @@ class PaintMixer:
         skin = skin_colour(tone) * frame.light.daylight / frame.light.gain
         colours = PersonColours(tone, 0.0, np.zeros(len(Hair)))
         automatic = self.automatic and complexion is not None and complexion.hair is not None
-        choices = cast.choices[person.number] or CharacterChoices()
+        choices = cast.paint_choices(person.number)
         target = mix_paints(np.array([skin, hair]), colours, frame.light, choices, automatic, complexion)
         target = replace(target, opacity=target.opacity * (0, hair_shows), underexposure=np.zeros(1))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
@@ -270,10 +267,8 @@ class PaintMixer:
 
 def _adopt(person: PersonPaints, cast: Cast, number: int, frame: SourceFrame) -> PersonPaints:
     """Apply the user's choices to a person whom a preview takes over."""
-    if cast.is_kept(number):
-        return person.remove()
-    choices = cast.choices.get(number)
-    if choices is None or not (choices.skin or choices.hair):
+    choices = cast.paint_choices(number)
+    if not (choices.skin or choices.hair):
         return person
     is_chosen = _find_chosen(choices)
     own = person.swatches

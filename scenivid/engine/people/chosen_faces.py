@@ -16,6 +16,7 @@ from functools import partial, reduce
 from operator import or_
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.cast import Kept
 from scenivid.anime.survey import Survey
 from scenivid.engine.people.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.people.face_point import (
@@ -150,16 +151,15 @@ class ChosenFaces:
         own = (choices for target, choices in self.characters if target.role == role)
         return reduce(or_, own, self.everyone)
 
-    def choose(self, pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | None:
-        """The choices for everyone, overridden field by field by those for a person; None if they are kept.
+    def choose(self, pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | Kept:
+        """The choices for everyone, overridden field by field by those for a person.
 
         Args:
             pts: the frame's timestamp in the source, in seconds.
             everybody: all persons of that frame.
         """
         place = FacePlace.around(person.place)
-        if any((seen := self._find(target, pts)) and seen.is_same_face(place) for target in self.kept):
-            return None
+        is_kept = any((seen := self._find(target, pts)) and seen.is_same_face(place) for target in self.kept)
         by_role, by_path = [], []
         for target, choices in self.characters:
             if isinstance(target, _Guest):
@@ -170,7 +170,8 @@ class ChosenFaces:
                 by_path.append(choices)
             elif target.role == person.role and not self._is_overruled(target, seen, everybody):
                 by_role.append(choices)
-        return reduce(or_, by_role + by_path, self.everyone)
+        chosen = reduce(or_, by_role + by_path, self.everyone)
+        return Kept(chosen) if is_kept else chosen
 
     def _needs_path(self, target: _Target, pts: Fraction, everybody: Sequence[Person]) -> bool:
         """Whether two points compete for a role, or the roles may be wrong close to the point."""

@@ -10,7 +10,7 @@ from typing import Any
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
-from scenivid.anime.faces.cast import Cast, Role
+from scenivid.anime.faces.cast import Cast, Kept, Role
 from scenivid.anime.faces.coverage import map_heads
 from scenivid.anime.faces.looks import Looks, follow_looks
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
@@ -25,8 +25,8 @@ from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage, Step
 
-Chooser = Callable[[Fraction, Person, Sequence[Person]], CharacterChoices | None]
-"""Returns the user's choices for one of the persons in the frame with this timestamp, as in `Cast`."""
+Chooser = Callable[[Fraction, Person, Sequence[Person]], CharacterChoices | Kept]
+"""Returns the user's choices for one of the persons in the frame with this timestamp."""
 _Tracked = tuple[Cast, Canvas | None, PlaneMotion | None]
 """The people of a frame, the frame unless nobody is there, and its motion within the shot."""
 
@@ -98,14 +98,15 @@ class FollowPersons(Stage):
         if part.skipped or not part.mattes:
             return with_state(part, self)
         heads = Heads(*split(self.backend.upload(head_maps)))
-        if not any(None in state.cast.choices.values() for state in states):
+        if not any(state.cast.kept_choices for state in states):
             heads = replace(heads, kept=None)
         part = replace(part, heads=heads)
         if maps := [state.paints.map for state in states if state.paints.map]:
             planes = [state.paints.map.planes if state.paints.map else 0 * maps[0].planes for state in states]
             underexposure = [state.paints.underexposure for state in states]
             paints = Paints.of(*map(self.backend.upload, (planes, underexposure)))
-            part = replace(part, paints=replace(paints, doubtful=heads.doubtful, certain=heads.skin))
+            filmed = heads.doubtful if heads.kept is None else (heads.doubtful + heads.kept).clip(0, 1)
+            part = replace(part, paints=replace(paints, doubtful=filmed, certain=heads.skin))
         return with_state(part, self)
 
     def _track(self, part: Part, index: int, motion: PlaneMotion | None) -> _Tracked:
@@ -126,11 +127,12 @@ class FollowPersons(Stage):
             before.people, canvas, float(pts), motion, matte, handover, overlays, None, has_inset, named
         )
         recast = _find_recast(before.people, people)
-        earlier = {number: one for number, one in before.choices.items() if number not in recast}
-        choices = {one.number: self._ask(pts, one, people.persons, earlier) for one in people.persons}
+        answers = {one.number: self._ask(pts, one, people.persons, before, recast) for one in people.persons}
+        choices = {number: None if isinstance(one, Kept) else one for number, one in answers.items()}
+        kept = {number: one.choices for number, one in answers.items() if isinstance(one, Kept)}
         roles = {one.number: self.roles[one.role] for one in people.persons if one.role is not None}
         cast = follow_looks(before, Cast(people, choices, self.mixer is not None, roles), self.looks, canvas)
-        cast = replace(cast, restyled=(*cast.restyled, *recast))
+        cast = replace(cast, restyled=(*cast.restyled, *recast), kept_choices=kept)
         self._cast = replace(cast, people=people.without_heads())
         return cast, canvas, motion
 
@@ -161,10 +163,11 @@ class FollowPersons(Stage):
         pts: Fraction,
         person: Person,
         everybody: Sequence[Person],
-        earlier: Mapping[int, CharacterChoices | None],
-    ) -> CharacterChoices | None:
-        if person.unseen_s and person.number in earlier:
-            return earlier[person.number]
+        before: Cast,
+        recast: Sequence[int],
+    ) -> CharacterChoices | Kept:
+        if person.unseen_s and person.number in before.choices and person.number not in recast:
+            return before.choices[person.number] or Kept(before.paint_choices(person.number))
         return self.choose(pts, person, everybody) if self.choose else CharacterChoices()
 
 
