@@ -1,3 +1,3 @@
-"""The web UI: a front end and an HTTP API on this machine, whose jobs are runs of the command line."""
+"""The web UI: a front end and an HTTP API on this machine."""
 
 import scenivid.machine.cores  # noqa: F401  before torch, so that its idle threads sleep instead of spinning
