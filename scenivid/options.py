@@ -295,7 +295,10 @@ class SettingsFields:
     update: bool = False
     """Replace an output that scenivid has written, and copy those of its shots that are unchanged."""
     outside: str = option("keep", "Output", choices=("keep", "transparent"),
-        help="Keep what --only or --mask leaves out as filmed, or write it as alpha, for compositing.")
+        help="Keep what --only, --mask or --object leaves out as filmed, or write it as alpha, for"
+             " compositing.")
+    object: tuple[str, ...] | None = None
+    """Things to follow, each as `POINTS[@TIME]:ACTION`: keep, draw, colour=COLOUR or only."""
 # fmt: on
 
 
@@ -317,5 +320,6 @@ LOOK_OPTIONS = (
     "mask",
     "keep_face",
     "character",
+    "object",
 )
 """The settings that affect only the look, which an entry of `--shots` can change."""

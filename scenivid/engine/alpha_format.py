@@ -11,6 +11,7 @@ from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.notes import Note
+from scenivid.objects.selection import has_only
 from scenivid.video.formats import JPEG, codec_for, container_for
 from scenivid.video.open import probe
 from scenivid.video.transparency import is_transparent
@@ -57,8 +58,10 @@ def check_alpha_kept(output: Path, settings: StylizeSettings, writer_notes: Iter
     """Raise `ConfigError` if `--outside transparent` has nothing to cut out, or the writer would drop it."""
     if settings.outside != "transparent":
         return
-    if not (settings.effects.only or settings.mask or settings.shots):
-        raise ConfigError("--outside transparent needs a part to cut out: pass --only or --mask")
+    if not (settings.effects.only or settings.mask or settings.shots or has_only(settings.object)):
+        raise ConfigError(
+            "--outside transparent needs a part to cut out: pass --only or --mask, or use --object"
+        )
     if any(Note.TRANSPARENCY_LOST in note for note in writer_notes):
         raise ConfigError(
             f"{output} has no alpha for --outside transparent: write ProRes in .mov, VP9 in .webm,"

@@ -14,6 +14,7 @@ from typing import Any
 from scenivid.engine.keywords import check_toml_value
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.resolved_style import ResolvedStyle, resolve_style
+from scenivid.objects.selection import has_only
 from scenivid.options import SettingsFields
 from scenivid.styles.names import canonical_name
 
@@ -88,10 +89,8 @@ def _draws_characters(arguments: Arguments) -> bool:
 
 
 def _has_cut_out(arguments: Arguments) -> bool:
-    return bool(arguments["mask"] or arguments["shots"]) or arguments.style_option("only") not in (
-        None,
-        "all",
-    )
+    has_mask = arguments["mask"] or arguments["shots"] or has_only(arguments["object"])
+    return bool(has_mask) or arguments.style_option("only") not in (None, "all")
 
 
 def _has_no_pipe(arguments: Arguments) -> bool:

@@ -19,7 +19,7 @@ from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models, identify_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.cuts import SourceCuts
-from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
+from scenivid.engine.stage_list import composite_stage, host_parser, list_stages, persons_stage
 from scenivid.engine.style_source import (
     KeyframeSource,
     ModelSource,
@@ -31,6 +31,7 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
+from scenivid.objects.chosen import ObjectTracks
 from scenivid.options import SCENE_STYLE
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
@@ -112,9 +113,13 @@ def build(request: Request) -> Chain:
         "inference_size": "none",
     }
     if model is None:
+        if settings.object:
+            request.notes.append("--object has no effect where nothing is stylized")
         request.notes.extend(plan.notes)
         return _chain_without_model(request, plan, shots, resolved, rate_hz)
 
+    objects = ObjectTracks(request) if settings.object else None
+    things = objects.list_things(plan.layered) if objects else []
     faces = _chosen_faces(request, plan)
     composite = composite_stage(request, plan, overlay, landmarks, face_models_note)
     request.notes.extend(plan.notes)
@@ -139,9 +144,11 @@ def build(request: Request) -> Chain:
 
         if request.surveys:
             survey, faces, characters = cast_people(request, plan, landmarks, faces)
+            if objects:
+                things, survey = objects.assign_roles(things, survey, landmarks, host_parser(request, plan))
             request = replace(request, shot=replace(request.shot, survey=survey))
-        persons = persons_stage(request, plan, backend, landmarks, faces)
-    stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
+        persons = persons_stage(request, plan, backend, landmarks, faces, things)
+    stages = list_stages(request, plan, backend, models, keyframes, persons, composite, things)
     # Batches get their cuts while they are grouped.
     scan: list[Stage] = [] if plan.tensors else [Analyse(backend)]
     block = plan.colour_memory.block if plan.colour_memory else 0

@@ -37,6 +37,11 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
     "keep_face": CommandOption("Style", metavar="X%,Y%[@TIME]", repeats=True, is_shared=False,
         help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its"
              " shot. TIME defaults to --start. Repeat the option for more faces."),
+    "object": CommandOption("Style", metavar="POINTS[@TIME]:ACTION", repeats=True, is_shared=False,
+        help="Follow the thing at a point such as 64%,20% through the video; repeatable. The action is keep"
+             " (as filmed), draw (never as skin, hair, a face or sky), colour=COLOUR or only (stylize nothing"
+             " else); begin it with part, or whole, to select less or more. Further points add (+X%,Y%) or"
+             " subtract (-X%,Y%), and four numbers are a box. It needs the extra objects."),
     "shots": CommandOption("Style", "file", metavar="FILE", is_shared=False,
         help="Options for single shots, in a file such as `scenivid shots` prints."),
     "painted": CommandOption("Style", "path", metavar="IMAGE[@TIME]|DIR", repeats=True, is_shared=False,

@@ -17,6 +17,7 @@ from scenivid.options import OPTIONS
 _OTHER_KEYWORDS = {
     "character": "character",
     "keep_face": "keep_face",
+    "object": "object",
     "onnx_*": "onnx",
     "onnx_tensorrt": "onnx.tensorrt",
     "painted_fps": "painted_fps",

@@ -31,6 +31,7 @@ from scenivid.engine.shots.plan import ShotPlan, ShotPlanner
 from scenivid.engine.shots.record import EarlierOutput
 from scenivid.machine.cores import frame_memory, use_threads
 from scenivid.notes import Note
+from scenivid.objects.chosen import follow_objects
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
 from scenivid.stages.shots import Cut, States
@@ -123,11 +124,13 @@ class Session:
         return self._reader.frames_lost
 
     def check_entries(self) -> None:
-        """Load what the entries of `--shots` need, so that their errors precede the first frame."""
+        """Load what the entries of `--shots` need, and track the objects, before the first frame."""
         spans = () if self._plan is None else self._plan.spans(self._cursor.position, None)
         for entry in {span.look: span.look.entry for span in spans if not span.end}.values():
             if entry is not None:
                 self._build_for(entry)
+        with frame_memory():
+            self._follow_objects()
 
     def stylize(self, max_frames: int | None = None, progress: Progress | None = None) -> int:
         """Stylize up to `max_frames` more frames, and return the number of frames finished by all passes."""
@@ -185,6 +188,20 @@ class Session:
     @property
     def _reader(self) -> VideoReader:
         return self._supply.reader
+
+    def _follow_objects(self) -> None:
+        """Fill the cache for all that remains, so that no worker tracks. Note what is found nowhere."""
+        position, plan, run = self._cursor.position, self._plan, self._request
+        spans: list[tuple[Request, int, int | None]] = [(run, 0, None)]
+        if plan is not None:
+            spans = [
+                (plan.adapt(run, self._requested, span.look.entry, False), span.cut.frame, span.last)
+                for span in plan.spans(position, None)
+                if not span.end
+            ]
+        absent = follow_objects([(request, max(first, position + 1), last) for request, first, last in spans])
+        if not self._cursor.frames and not (plan and any(shot.end for shot in plan.shots)):
+            run.notes.extend(f"--object {edit} was found in none of the frames" for edit in absent)
 
     def _follow_plan(self, plan: ShotPlan, stop: int | None, progress: Progress | None) -> None:
         cursor = self._cursor

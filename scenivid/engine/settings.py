@@ -15,6 +15,7 @@ from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve
 from scenivid.engine.shots.entries import ShotEntry, read_entries
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, convert_path_fields, describe_value
+from scenivid.objects.selection import check_objects
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -57,6 +58,7 @@ class StylizeSettings(SettingsFields):
         check_options(self)
         object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
         object.__setattr__(self, "character", check_characters(self.character))
+        object.__setattr__(self, "object", check_objects(self.object))
         object.__setattr__(self, "shots", read_entries(self.shots))
         check_flag_fields(self, SettingsFields)
         if self.sky is not None:
@@ -202,8 +204,8 @@ def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
     clock = FrameClock(source, settings.reading)
     start, duration = clock.span(settings.start, settings.duration, settings.end)
     times: dict[str, Any] = {"start": start, "duration": duration, "end": None}
-    times["keep_face"] = resolve_points(settings.keep_face, clock) or None
-    times["character"] = resolve_points(settings.character, clock) or None
+    for name in "keep_face", "character", "object":
+        times[name] = resolve_points(getattr(settings, name), clock) or None
     is_resolved = all(repr(getattr(settings, name)) == repr(times[name]) for name in times)  # also in type
     return settings if is_resolved else replace(settings, **times)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +31,7 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.objects import MaskInbetweens, MaskObjects, PlaceObjects, Thing, spare_faces
 from scenivid.stages.overlays.copying import Grade
 from scenivid.stages.overlays.faces import search_tiles
 from scenivid.stages.overlays.late import KeepLateCaptions
@@ -58,12 +60,15 @@ def list_stages(
     keyframes: KeyframeRenderer | None,
     persons: FollowPersons | None,
     composite: Stage | None,
+    things: Sequence[Thing] = (),
 ) -> list[Stage]:
     """The stages in the order in which frames pass them, for either backend."""
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
     failures = FailurePolicy(settings.reading.on_error, request.notes)
     workers = plan.workers
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
+    if things and plan.layered:
+        stages.append(PlaceObjects(backend, things))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
@@ -91,6 +96,9 @@ def list_stages(
         stages.append(composite)
     if plan.schedule.kind == "inbetweens":
         stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
+    if any(thing.action in ("keep", "only") for thing in things):
+        masks = MaskObjects(backend, things, settings.outside == "transparent", workers)
+        stages.append(MaskInbetweens(masks) if persons and plan.schedule.kind == "inbetweens" else masks)
     if plan.keeps_captions:
         keep = KeepCaptions(backend, _overlay_grade(request), workers)
         reuses = plan.schedule.kind == "inbetweens"
@@ -155,6 +163,7 @@ def persons_stage(
     backend: Backend[Any],
     models: PeopleModels | None,
     faces: ChosenFaces | None = None,
+    things: Sequence[Thing] = (),
 ) -> FollowPersons | None:
     """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
     if models is None:
@@ -174,7 +183,7 @@ def persons_stage(
         PeopleTracker(models, host_parser(request, plan), survey.roster, examines_hats=not survey.portraits),
         mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
         labeller=Labeller(models if models.has_hands else None),
-        choose=faces.choose if faces else None,
+        choose=spare_faces(things, faces.choose if faces else None),
         name_heads=faces.name_heads if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,

@@ -30,6 +30,8 @@ _EDGE = (0.3, 0.7)
 """The range of a fitted matte that is stretched to 0..1."""
 _CERTAIN = 2.0
 """The logit at which a matte is 1. Small ones are soft, so that the image's edges decide there."""
+_CERTAIN_GAP = -3.0
+"""The logit that a gap in a mask must reach somewhere."""
 _LEAST_TRUST = 0.05
 """The weight of a carried matte where the flow explains nothing."""
 
@@ -96,7 +98,10 @@ class Footage:
 
 
 def read_logits(logits: Plane, size: tuple[int, ...]) -> Plane:
-    """The model's answer as a soft matte of this height and width."""
+    """The model's answer as a soft matte of this height and width, without the holes that it doubts."""
+    _, gaps = cv.connectedComponents((logits < _CERTAIN).view(np.uint8), connectivity=4)
+    is_hole = (gaps > 0) & ~np.isin(gaps, gaps[logits < _CERTAIN_GAP])
+    logits = np.where(is_hole, np.float32(_CERTAIN), logits)
     return np.asarray(smoothstep(resize_linear(logits, size), -_CERTAIN, _CERTAIN))
 
 

@@ -17,6 +17,8 @@ from scenivid.objects.source import ObjectSource
 
 _SMALLER = 0.8
 """The largest share of the whole that a part can have."""
+_PLAUSIBLE = 0.5
+"""The share of the best score that a whole needs. A thing that is no part of anything has a bad one."""
 _LEAST_PIXELS = 12
 """Of a matte that isn't empty."""
 
@@ -63,7 +65,8 @@ class ObjectPicker:
             guesses.append(single)
         fewest = min(_count_errors(guess, points) for guess in guesses)
         guesses = [guess for guess in guesses if _count_errors(guess, points) == fewest]
-        whole = max(guesses, key=_measure_area)
+        best = max(guess.score for guess in guesses)
+        whole = max((guess for guess in guesses if guess.score >= _PLAUSIBLE * best), key=_measure_area)
         if selection.extent == "whole":
             return whole.logits
         if selection.extent == "part":

@@ -121,7 +121,9 @@ class Sam:
 
     def _open_session(self, features: Features, index: int) -> Any:
         device = self._device
-        session = self._session_class(inference_device=device, inference_state_device=device)
+        session = self._session_class(
+            inference_device=device, inference_state_device=device, dtype=torch.float32
+        )
         session.obj_id_to_idx(0)
         session.cache.cache_vision_features(index, features)
         return session

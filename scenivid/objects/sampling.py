@@ -22,9 +22,9 @@ from scenivid.objects.sam import Features, Image, Memory, Sam
 
 _RECENT = 2
 """Samples that the model attends to, apart from the selection. Each costs a tenth of a sample's time."""
-_FOUND_ANEW = 1.0
+_FOUND_ANEW = 2.0
 """The least logit of the thing's presence, where no earlier mask leads to it."""
-_SAME_COLOURS = 0.5
+_SAME_COLOURS = 0.6
 """The least Bhattacharyya coefficient of its colours with the selection's there."""
 _COLOUR_BINS = [6, 16, 16]
 """Of L, a and b. Lightness is coarse, since it changes between shots."""
@@ -168,8 +168,8 @@ class Sampler:
                 if forward and backward:
                     matte = blend(forward[number], backward[number], (frame - first) / (second - first))
                     mattes[frame] = self._fit(matte, frame)
-                elif carried := forward or backward:  # only what can still be recognized stays
-                    mattes[frame] = self._fit(carried[number].matte * carried[number].trust, frame)
+                elif carried := forward or backward:
+                    mattes[frame] = self._fit(_keep_recognized(carried[number]), frame)
         return [mattes.get(frame) for frame in range(len(self.footage.images))]
 
     def _fit(self, matte: Plane | None, frame: int) -> Grey | None:
@@ -198,3 +198,8 @@ def _overlaps(one: Plane, other: Plane | None) -> bool:
 def _is_explained(back: Carried, mask: NDArray[np.bool_]) -> bool:
     """Whether what has a mask was already visible in the frame to which it has been carried."""
     return bool(np.count_nonzero(back.matte * back.trust > 0.5) > _EXPLAINED * np.count_nonzero(mask))
+
+
+def _keep_recognized(carried: Carried) -> Plane:
+    """A matte that no sample confirms from the other side. If much has changed, only the rest stays."""
+    return carried.matte if _is_explained(carried, carried.matte > 0.5) else carried.matte * carried.trust

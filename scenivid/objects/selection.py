@@ -11,6 +11,7 @@ Settings import this module, so it loads no models.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Literal, cast, get_args
@@ -21,6 +22,8 @@ from scenivid.machine.times import FORMS, FrameCount, Time, parse_time
 from scenivid.options import OPTIONS
 
 Action = Literal["keep", "draw", "colour", "only"]
+CEL_ACTIONS = "draw", "colour"
+"""The actions that need a drawing with layers."""
 Extent = Literal["auto", "part", "whole"]
 """Which of the model's readings of a selection is taken. With "auto", it is the one that it trusts most."""
 Box = tuple[float, float, float, float]
@@ -115,6 +118,11 @@ def read_action(text: str) -> Action:
     """The action of a value with any form of time. Raises `ConfigError` if any part of it is invalid."""
     place, _, rest = _split(text)
     return _parse_parts(text, place, Fraction(0), rest).action
+
+
+def has_only(values: Sequence[str] | None) -> bool:
+    """Whether any of the values limits the style to its thing."""
+    return any(read_action(text) == "only" for text in values or ())
 
 
 def _split(text: str) -> tuple[str, Time | None, str]:

@@ -174,9 +174,9 @@ class ObjectTrack:
         return stretch
 
     def _keep(self, place: _Place, stretch: Stretch) -> None:
-        """Keep two stretches in memory, since the stages of a run work on several frames at once."""
+        """Keep three stretches in memory, since the stages of a run work on several frames at once."""
         others = [item for item in self._recent.items() if item[0] != place]
-        self._recent = dict([*others[-1:], (place, stretch)])
+        self._recent = dict([*others[-2:], (place, stretch)])
 
     def _track_all(self, places: list[_Place], progress: Progress | None) -> None:
         done, total = 0, sum(len(place.frames) for place in places)

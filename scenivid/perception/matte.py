@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import numpy as np
@@ -21,6 +22,18 @@ _MAX_UPSCALE = 1.5
 _SURE = 0.8
 _SMALLEST_FACE = 20
 """A probability, and the pixels of a matte that must have it."""
+
+
+@dataclass(frozen=True, eq=False)
+class SelectedThings:
+    """What `--object` has entered in a matte."""
+
+    cels: Plane
+    """1 on what is never skin, hair or sky. These planes are larger than the matte's own."""
+    outlined: Plane | None
+    """1 on what gets an outline even where the model has drawn none."""
+    paints: Mapping[int, tuple[Plane, tuple[float, float, float]]]
+    """The matte and the RGB of each painted thing, by its place among the run's."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,6 +59,8 @@ class Matte:
     """What has corrected these masks. None without the scene model, and until a shot has a subject."""
     has_inset: bool = False
     """Whether a picture has just appeared on a plain area, such as a coloured margin. Only with `faces`."""
+    selected: SelectedThings | None = None
+    """None if the frame shows nothing that the user has selected."""
 
     @property
     def animals(self) -> Plane:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import repeat
 from typing import Any
@@ -20,9 +20,11 @@ from scenivid.anime.drawing.history import (
     stabilize_pencil,
     update_newness,
 )
+from scenivid.anime.drawing.objects import ObjectPaint
 from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, resize_to
+from scenivid.imaging.planes import Plane
 from scenivid.motion.handover import Handover
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
@@ -59,7 +61,7 @@ class _FindSurfaces(Stage):
     name: str = "surfaces"
     provides = "surfaces"
     needs = ("stylized", "light")
-    uses = ("guarded", "deflickered")
+    uses = ("guarded", "deflickered", "objects")
 
     def __call__(self, part: Part) -> Part:
         if part.skipped or len(part.failed) == len(part.cuts) or not (drawing := self.backend.drawing(part)):
@@ -186,6 +188,28 @@ class _Fill(Stage):
         alpha = getattr(part.source, "opacity", None)
         if alpha is not None:
             alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
-        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha, part.paints)
+        outlined = self._upload([one.selected and one.selected.outlined for one in part.mattes])
+        outlined = None if outlined is None else resize_to(outlined, size)
+        objects = self._list_paints(part)
+        drawing = draw(
+            part.analysis, part.light, self.plan.options, size, alpha, part.paints, objects, outlined
+        )
         drawn: Part = self.backend.with_drawing(replace(part, analysis=None, paints=None), drawing)
         return drawn
+
+    def _list_paints(self, part: Part) -> list[ObjectPaint]:
+        frames = [one.selected.paints if one.selected else {} for one in part.mattes]
+        colours = {number: colour for paints in frames for number, (_, colour) in paints.items()}
+        return [
+            ObjectPaint(
+                self._upload([paints[number][0] if number in paints else None for paints in frames]),
+                self.backend.upload([np.array(colour, np.float32)[:, None, None]] * len(frames)),
+            )
+            for number, colour in sorted(colours.items())
+        ]
+
+    def _upload(self, planes: Sequence[Plane | None]) -> Any:
+        """A plane for each frame, in which None stands for zeros; None if all are that."""
+        if (first := next((one for one in planes if one is not None), None)) is None:
+            return None
+        return self.backend.upload([(0 * first if one is None else one)[None] for one in planes])

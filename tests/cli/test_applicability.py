@@ -36,6 +36,7 @@ VALUES = {
     "size": "50%",
     "character": ["hair=teal"],
     "keep-face": ["50%,50%"],
+    "object": ["50%,50%:draw"],
     "shots": "shots.toml",
     "log-file": "log.txt",
     "start": 0.1,

@@ -38,7 +38,7 @@ SILENT = {"serial", "onnx", "agreed", "painted_film", "painted_fps", "carried"}
 
 def test_every_setting_is_an_option_of_stylize_or_known_to_be_none() -> None:
     names = {field.name for field in fields(StylizeSettings)}
-    declared_by_cli = {"keep_face", "character", "shots", "update"}
+    declared_by_cli = {"keep_face", "character", "object", "shots", "update"}
     assert OPTIONS.keys() == names - SILENT - declared_by_cli
     assert {param.name for param in command.params} >= OPTIONS.keys()
 

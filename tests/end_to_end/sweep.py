@@ -14,8 +14,9 @@ from scenivid.weights.wheel import FACES
 
 BACKENDS = {"cpu": {"device": "cpu"}, "cuda": {"device": "cuda"}, "tensors": {"device": "cuda", "batch": 3}}
 """The options that select each. `cuda` is whatever the plan chooses on that device."""
-NOT_SWEPT = {"style", "device", "onnx", "agreed", "painted_film", "painted_fps", "carried"}
-"""The style is the default, the device is the backend, and the others have no option of their name."""
+NOT_SWEPT = {"style", "device", "onnx", "agreed", "painted_film", "painted_fps", "carried", "object"}
+"""The style is the default, the device is the backend, and tests/objects has a stand-in for the model that
+`object` needs. The others have no option of their name."""
 VALUES = {
     "style_image": ["{image}"],
     "style_predictor": ["{image}"],

@@ -7,11 +7,14 @@ keeps its own colour, so a gap in a line can't erase an object.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from scenivid.anime.drawing.colours import HUE_FLARE, Drawing, Hue, Reduced, to_lightness, to_luma
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.figures import FigureLight
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.lighting import relight
+from scenivid.anime.drawing.objects import ObjectPaint, paint_object
 from scenivid.anime.drawing.paints import Paints, Tone, repaint
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, split
@@ -64,6 +67,7 @@ def fill(
     figures: FigureLight,
     amount: float,
     paints: Paints | None,
+    objects: Sequence[ObjectPaint] = (),
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
     layers = Layers.of(surfaces.mattes)
@@ -76,6 +80,8 @@ def fill(
     tone = Tone(*relight(luma, hue, shadow, layers, light, amount, figures))
     if paints is not None:
         tone = repaint(Tone(luma, hue), tone, surfaces, paints, light, amount)
+    for paint in objects:
+        tone = paint_object(luma, tone, image, surfaces, paint, amount)
     before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
     return tone.luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, tone.hue, before, tone.luma)
 

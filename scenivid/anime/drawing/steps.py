@@ -14,6 +14,7 @@ from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
 from scenivid.anime.drawing.likeness import Heads, keep_features, keep_heads, spare_indistinct
+from scenivid.anime.drawing.objects import ObjectPaint
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.anime.drawing.pencil import find_pencil_lines
@@ -121,18 +122,26 @@ def draw(
     size: Sequence[int],
     alpha: Field | None = None,
     paints: Paints | None = None,
+    objects: Sequence[ObjectPaint] = (),
+    outlined: Field | None = None,
 ) -> Drawing:
-    """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
+    """Fill the colours, and draw the strokes at the height and width `size`.
+
+    `alpha` and `outlined` have that size too, and each gets a stroke along its border.
+    """
     surfaces = analysis.surfaces
     skin = None if paints is None else (paints.skin.opacity, paints.skin.colour)
     figures = FigureLight.of(surfaces.figures, analysis.people, skin)
-    luma, chroma = fill(analysis.drawing, analysis.image, surfaces, light, figures, options.amount, paints)
+    luma, chroma = fill(
+        analysis.drawing, analysis.image, surfaces, light, figures, options.amount, paints, objects
+    )
     strokes = draw_strokes(analysis.drawing.line, surfaces.pen, options.pen_width, size, analysis.pencil)
     is_upscaled = size[0] > luma.shape[-2]  # upscaling sharpens too
     if analysis.pencil is not None and not is_upscaled:
         luma = sharpen_background(luma, Layers.of(surfaces.mattes))
-    if alpha is not None:
-        strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
+    for shape in alpha, outlined:
+        if shape is not None:
+            strokes = outline_alpha(strokes, shape, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)
 
 

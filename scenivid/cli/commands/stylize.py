@@ -45,7 +45,7 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
 @click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
 @stylize_options
 @progress_options
-@shared_options("workers ray painted propagation keep-face shots update start duration end stream")
+@shared_options("workers ray painted propagation keep-face object shots update start duration end stream")
 def command(
     source: Path,
     output: Path | None,

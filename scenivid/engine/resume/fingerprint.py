@@ -48,6 +48,7 @@ _IGNORED_SETTINGS = frozenset(
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
 LOCAL_SETTINGS = (
+    "object",
     "carried",
     "named_faces",
 )
@@ -69,6 +70,7 @@ _CHANGE_MESSAGES = {
     "cast": "--one-cast or its characters have changed",
     "shots": "the entries of --shots have changed",
     "named_faces": "the faces that --character names with is= have changed",
+    "object": "the values of --object have changed",
     "mask": "the mask has changed",
     "painted_film": "the stylized frames have changed",
 }
@@ -242,6 +244,8 @@ def digest_looks(
                 raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc
         if namings := split_namings(entry.options.get("character"))[1]:
             stored["own_named_faces"] = [entry.time_text, *namings]
+        if objects := entry.options.get("object"):
+            stored["own_objects"] = [entry.time_text, *objects]
         if shot.carried != settings.carried:
             stored["own_keyframes"] = stored["carried"]
         digests.append(digest_look(stored))

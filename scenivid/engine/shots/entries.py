@@ -21,12 +21,13 @@ from scenivid.machine.arguments import describe_value
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.times import Time
 from scenivid.machine.toml import read_toml
+from scenivid.objects.selection import check_objects
 from scenivid.options import EMPTY_STYLE, LOOK_OPTIONS, OPTIONS, PROPAGATIONS
 from scenivid.video.frame_clock import FrameClock
 
 KEYFRAME_KEYS = "painted", "propagation"
 _KEYS = ("at", "cut", *KEYFRAME_KEYS, *(name.replace("_", "-") for name in LOOK_OPTIONS))
-_POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters}
+_POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters, "object": check_objects}
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ A new kind needs an entry there, and a method here that `digest` calls.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
@@ -19,6 +20,7 @@ from scenivid.video.frame_clock import FrameClock
 
 if TYPE_CHECKING:
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+    from scenivid.objects.chosen import ObjectTracks
 
 
 @dataclass(frozen=True)
@@ -30,6 +32,8 @@ class LocalInputs:
     """With the edits of `--shots`."""
     origin_s: Fraction
     """The presentation time of the source's first frame."""
+    open_objects: Callable[[], ObjectTracks]
+    """Returns the same tracks at each call."""
     _renderers: dict[Path, KeyframeRenderer] = field(default_factory=dict)
 
     def digest(self, look: str, settings: StylizeSettings, frames: range) -> str:
@@ -42,6 +46,7 @@ class LocalInputs:
         inputs = {
             "named_faces": self._list_namings(settings, frames),
             "carried": self._identify_paint(settings, frames),
+            "object": settings.object and self.open_objects().describe(settings, frames),
         }
         inputs = {name: values for name, values in inputs.items() if values}
         return digest_json([look, inputs]) if inputs else look

@@ -12,14 +12,16 @@ from scenivid.engine.shots.entries import KEYFRAME_KEYS, ShotEntry, errors_at
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError
 from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.objects.selection import CEL_ACTIONS, read_action
 
 
 def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSettings:
     """Return the settings of an entry's shot, or raise `ConfigError` with the entry's place.
 
-    Its characters are added to those of the run, so that the other people stay as they are in other shots.
+    Its characters and objects are added to those of the run, so that the others stay as in other shots.
     """
     options = {name: value for name, value in entry.options.items() if name not in KEYFRAME_KEYS}
+    objects = [add_time(value, entry.time_text) for value in options.pop("object", None) or ()]
     if points := options.get("keep_face"):
         options["keep_face"] = [add_time(point, entry.time_text) for point in points]
     if characters := options.get("character"):
@@ -29,6 +31,10 @@ def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSe
     with errors_at(entry.place):
         shot = resolve_default(merge_settings(settings, options | whole_file))
         shot = _choose_keyframes(shot, settings, entry)
+    if objects or settings.object:
+        has_cels = shot.layers == "on"
+        inherited = (one for one in settings.object or () if has_cels or read_action(one) not in CEL_ACTIONS)
+        shot = replace(shot, object=(*inherited, *objects))
     if shot.faces == "anime" or points or characters:
         return shot
     return replace(shot, keep_face=None, character=None)

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from copy import copy
 from dataclasses import asdict, dataclass, field, replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 from itertools import groupby
 from pathlib import Path
 
@@ -26,6 +26,7 @@ from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
+from scenivid.objects.chosen import ObjectTracks
 from scenivid.stages.frame import Frame
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import Cut, LeadIn, SegmentLengths, ShotTracker
@@ -199,7 +200,8 @@ class ShotPlanner:
 
     @cached_property
     def _local_inputs(self) -> LocalInputs:
-        return LocalInputs(self._clock, self._source_cuts, self.reader.info.start)
+        objects = partial(ObjectTracks, replace(self.request, cut_edits=list_edits(self._entries)))
+        return LocalInputs(self._clock, self._source_cuts, self.reader.info.start, cache(objects))
 
     @cached_property
     def _run_look(self) -> str:

@@ -116,6 +116,7 @@ class Composite(PooledStage):
         if mask is not None:
             self._masking.append(mask)
         self.device = device if effects.sky or effects.glow else None
+        self._has_sky = bool(effects.sky)
         self._strength = strength
         self._optional = effects.optional
         self._tracks = effects.follow_motion
@@ -232,7 +233,7 @@ class Composite(PooledStage):
             overlays=overlays.opacity if overlays else None,
             optional=self._optional,
         )
-        _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
+        _draw(scene, self._spare_from_sky(scene), min(1.0, self._strength / _FULL_FROM))
         if self._textures or self._overlay or self._masking:
             scene = scene.to_host()
         _draw(scene, self._textures, self._strength)
@@ -241,7 +242,7 @@ class Composite(PooledStage):
                 scene = replace(scene, result=replace(scene.result, alpha=np.empty_like(scene.result.luma)))
             self._overlay(scene)
         if self._cuts_out and self._masking and scene.result.alpha is None:
-            scene = replace(scene, result=replace(scene.result, alpha=_read_alpha(styled)))
+            scene = replace(scene, result=replace(scene.result, alpha=read_alpha(styled)))
         for layer in self._masking:
             layer(scene)
         if scene.result.is_on_host:
@@ -250,6 +251,15 @@ class Composite(PooledStage):
 
         assert isinstance(styled, Clip)
         return download_clip(scene.result, styled)
+
+    def _spare_from_sky(self, scene: Scene) -> list[Layer]:
+        """The drawing layers, with one that restores the cels of `--object` in front of the sky."""
+        selected = scene.matte.selected if scene.matte else None
+        if not (self._has_sky and selected and selected.cels.any()):
+            return self._drawing
+        sky, *others = self._drawing
+        plain = scene.result.copy()
+        return [sky, lambda scene: scene.result.mix(plain, selected.cels), *others]
 
     def _open(self, frame: Clip | StoredClip) -> Canvas:
         if self.device is None:
@@ -260,7 +270,7 @@ class Composite(PooledStage):
         return upload_canvas(frame, self.device)
 
 
-def _read_alpha(frame: Clip | StoredClip) -> Plane:
+def read_alpha(frame: Clip | StoredClip) -> Plane:
     assert isinstance(frame, Clip), "a run with alpha passes RGB"
     if frame.opacity is None:
         return np.ones(frame.array.shape[2:], np.float32)

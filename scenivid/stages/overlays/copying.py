@@ -67,7 +67,7 @@ def copy_overlays(
         faces: those that are drawn.
         grade: is applied to what isn't certainly an overlay.
     """
-    canvas, filmed = Canvas.of(result), _read_like(source, result)
+    canvas, filmed = Canvas.of(result), read_like(source, result)
     if (protected := map_protection(faces, overlays)) is not None:
         ungraded = overlays.opacity if grade is None else overlays.certain
         _redraw_strokes(canvas, filmed, ungraded, protected, faces)
@@ -100,7 +100,7 @@ def _copy_band(
     drawn.mix(shown, share)
 
 
-def _read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
+def read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:
     """The source in the format of the result. A GPU takes RGB, and may return YUV."""
     if isinstance(result, Clip):
         return Canvas.of(source)

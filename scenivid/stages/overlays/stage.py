@@ -11,7 +11,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
-from scenivid.pixels import Clip
+from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.content import Content, ContentReader
 from scenivid.stages.backend import Backend
 from scenivid.stages.copy_guard import OverlaySearch
@@ -113,11 +113,16 @@ class KeepCaptions(Stage):
                 source = part.source.part(index, index + 1)
                 faces = overlays.faces + find_own_faces(part, index)
                 frames[index] = copy_overlays(source, frames[index], overlays, faces, self.grade)
-        if isinstance(part.result, Clip):
-            return replace(part, result=concatenate_clips(frames))
-        luma = np.concatenate([one.luma for one in frames])
-        chroma = np.concatenate([one.chroma for one in frames])
-        return replace(part, result=replace(part.result, luma=luma, chroma=chroma))
+        return replace(part, result=join_frames(part.result, frames))
+
+
+def join_frames(result: Clip | StoredClip, frames: list[Any]) -> Clip | StoredClip:
+    """Replace each frame of a part's result."""
+    if isinstance(result, Clip):
+        return concatenate_clips(frames)
+    luma = np.concatenate([one.luma for one in frames])
+    chroma = np.concatenate([one.chroma for one in frames])
+    return replace(result, luma=luma, chroma=chroma)
 
 
 def find_own_faces(part: Part, index: int = 0) -> tuple[HeadPlace, ...]:

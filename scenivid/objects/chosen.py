@@ -1,0 +1,141 @@
+"""The objects of a run: checks them, follows them before the first frame, and makes their stages."""
+
+from __future__ import annotations
+
+import logging
+import sys
+import threading
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from fractions import Fraction
+from functools import partial
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from scenivid.engine.request import Request
+from scenivid.engine.resume.model_files import allow_face_models
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ConfigError
+from scenivid.imaging.planes import Plane
+from scenivid.objects.picker import ObjectPicker
+from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
+from scenivid.objects.source import ObjectSource
+from scenivid.objects.track import ObjectTrack, Progress
+from scenivid.stages.objects import Thing, contains_face
+from scenivid.video.random_access import frame_index_at
+
+if TYPE_CHECKING:
+    from scenivid.anime.survey import Survey
+    from scenivid.perception.people import PeopleModels
+    from scenivid.perception.people_parser import Parser
+
+_REPORT_S = 15.0
+"""The time between two messages about tracking."""
+_log = logging.getLogger(__name__)
+
+
+class ObjectTracks:
+    """The tracks of a run's source, for any settings of its shots. It is thread-safe."""
+
+    def __init__(self, request: Request) -> None:
+        """Raises `ConfigError` if the source can be read only once."""
+        self._request = request
+        reader = request.origin or request.reader
+        self._source = ObjectSource(reader, request.reading, request.settings.lut, request.cut_edits)
+        self._picker = ObjectPicker(self._source, str(request.device))
+        self._tracks: dict[Selection, ObjectTrack] = {}
+        self._lock = threading.Lock()
+        self._report_due_s = 0.0
+
+    def list_things(self, has_cels: bool) -> list[Thing]:
+        """Make each selection, so that a wrong one is reported before the first frame.
+
+        Raises:
+            ConfigError: an action needs cels, and the style has none.
+            ConfigError, DependencyError, CheckpointError: as `ObjectPicker.matte`.
+        """
+        things = []
+        for edit, track in self._list(self._request.settings):
+            if edit.action in CEL_ACTIONS and not has_cels:
+                raise ConfigError(
+                    f"--object {edit} needs a style that draws cels: use --style anime or scene with"
+                    " --layers on, or the action keep or only"
+                )
+            _ = track.selected
+            things.append(Thing(edit.action, partial(self._read, track), edit.colour))
+        return things
+
+    def assign_roles(
+        self, things: Sequence[Thing], survey: Survey, models: PeopleModels, parser: Parser
+    ) -> tuple[list[Thing], Survey]:
+        """Find the people whose faces each selection contains, and add those that the survey has missed."""
+        from scenivid.engine.people.face_paths import FaceSearch
+
+        request, assigned = self._request, []
+        settings, path = request.settings, self._source.reader.info.path
+        for thing, (edit, track) in zip(things, self._list(settings), strict=True):
+            roles = []
+            if edit.action not in CEL_ACTIONS:
+                time_s, extras = Fraction(self._source.seconds(track.frame)), allow_face_models(settings)
+                search = FaceSearch(path, time_s, request.reading, settings.lut, extras)
+                for number, place in search.places.items():
+                    if contains_face(track.selected / np.float32(255), place.head):
+                        survey, role = survey.include(search.read_appearance(number, models, parser))
+                        roles.append(role)
+            assigned.append(replace(thing, roles=roles))
+        return assigned, survey
+
+    def follow(self, settings: StylizeSettings, frames: range) -> dict[ObjectEdit, bool]:
+        """Track those of these frames that the run has, and return whether each object appears in them."""
+        if not settings.changes_image and settings.outside != "transparent":
+            return {}
+        window = self._source.starts.window(settings.start, settings.duration)
+        frames = range(max(frames.start, window.start), min(frames.stop, window.stop))
+        edits = self._list(settings)
+        return {edit: bool(track.follow(frames, self._report_to(edit.selection))) for edit, track in edits}
+
+    def describe(self, settings: StylizeSettings, frames: range) -> list[str]:
+        """Identify what the objects change in these frames. Once any has `only`, all frames change."""
+        found = self.follow(settings, frames)
+        edits = self._list(settings)
+        changes = [f"{track.key} {edit.action} {edit.colour}" for edit, track in edits if found.get(edit)]
+        return changes + ["only"] * any(edit.action == "only" for edit in found)
+
+    def _list(self, settings: StylizeSettings) -> list[tuple[ObjectEdit, ObjectTrack]]:
+        edits = [ObjectEdit.parse(text, settings.start) for text in settings.object or ()]
+        for edit in edits:
+            if edit.selection not in self._tracks:
+                self._tracks[edit.selection] = ObjectTrack(self._picker, edit.selection)
+        return [(edit, self._tracks[edit.selection]) for edit in edits]
+
+    def _report_to(self, selection: Selection) -> Progress:
+        def report(done: int, total: int) -> None:
+            if time.monotonic() >= self._report_due_s:
+                self._report_due_s = time.monotonic() + _REPORT_S
+                _log.info("Following the object at %s: %d of %d frames", selection, done, total)
+
+        return report
+
+    def _read(self, track: ObjectTrack, pts: Fraction) -> Plane | None:
+        with self._lock:  # the tracks share the search for cuts
+            matte = track.matte(frame_index_at(self._source.reader, pts))
+        return None if matte is None else matte / np.float32(255)
+
+
+def follow_objects(spans: Sequence[tuple[Request, int, int | None]]) -> list[ObjectEdit]:
+    """Track the objects of one source, and return those that appear nowhere.
+
+    Args:
+        spans: requests, each with its first and its last frame. None stands for the end of the run.
+    """
+    found: dict[ObjectEdit, bool] = {}
+    tracks = None
+    for request, first, last in spans:
+        if request.settings.object:
+            tracks = tracks or ObjectTracks(request)
+            frames = range(first, sys.maxsize if last is None else last + 1)
+            for edit, appears in tracks.follow(request.settings, frames).items():
+                found[edit] = appears or found.get(edit, False)
+    return [edit for edit, appears in found.items() if not appears]

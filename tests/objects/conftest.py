@@ -1,0 +1,20 @@
+import pytest
+from things import ColourSam
+
+from scenivid.machine.compiled_cache import CompiledCache
+from scenivid.objects import sam, track
+
+
+@pytest.fixture(autouse=True)
+def cache(tmp_path, monkeypatch):
+    """The folder of this test's mattes."""
+    folder = tmp_path / "mattes"
+    monkeypatch.setattr(track, "matte_cache", lambda: CompiledCache((folder,), 1 << 30))
+    return folder
+
+
+@pytest.fixture
+def model(monkeypatch):
+    stub = ColourSam()
+    monkeypatch.setattr(sam, "load_sam", lambda device: stub)
+    return stub
