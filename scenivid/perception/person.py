@@ -209,14 +209,21 @@ def name_persons(
             person = seen[index]
         else:
             unseen = [one for one in persons if one.unseen_s]
-            if (index := head.place.find_own([one.place for one in unseen])) is None:
+            own = [
+                index for index, one in enumerate(unseen) if one.role == head.role and one.number not in roles
+            ]
+            if (index := own[0] if own else head.place.find_own([one.place for one in unseen])) is None:
                 person = Person(number, head.place, unseen_s=elapsed_s, is_successor=True)
                 persons.append(person)
             else:
                 person = replace(unseen[index], place=head.place, presence=1.0)
                 persons[persons.index(unseen[index])] = person
         roles[person.number] = head.role
-    return persons, roles
+    # Somebody who was lost under a cover has drifted off with it, and would take a neighbour's hair.
+    strays = [
+        one for one in persons if one.unseen_s and one.number not in roles and one.role in roles.values()
+    ]
+    return [one for one in persons if one not in strays], roles
 
 
 def _fit_to_matte(place: HeadPlace, matte: Matte, elapsed_s: float) -> tuple[HeadPlace, float]:

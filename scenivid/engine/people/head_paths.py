@@ -29,6 +29,10 @@ _SMALLEST_RADIUS = 3
 """In pixels of the matte. A smaller patch is a strand of hair, or the parser's noise."""
 _PRESENT = 0.5
 """The `Person.presence` below which somebody has left the frame."""
+_BRIEF_S = 1.25
+"""A face that returns within this time was covered, and the flow there is that of its cover."""
+_UNPROVEN = Verdict.DOUBTFUL, Verdict.UNKNOWN
+"""With these verdicts, a face counts as the person's if it is where they were last seen."""
 
 
 class HeadPath(FacePath):
@@ -47,6 +51,8 @@ def _follow(search: FaceSearch, place: HeadPlace, direction: int) -> Iterator[Si
     head = Person(0, place)
     face = _choose_face(search.frame, place)
     before_s = search.time_s
+    last = _sight(before_s, head)
+    hidden: list[Sighting] = []
 
     def is_found() -> bool:
         return not head.unseen_s
@@ -54,17 +60,29 @@ def _follow(search: FaceSearch, place: HeadPlace, direction: int) -> Iterator[Si
     for step in search.walk(direction, is_found):
         frame = step.frame
         face = face or _choose_face(frame, head.place)
-        if face and (track := face.find(frame)) and not track.unseen:
+        track = face.find(frame) if face else None
+        if face and face.verdict in _UNPROVEN and head.unseen_s < _BRIEF_S:
+            track = _find_track(frame, last.place.head)  # unlike a kept face, a name uncovers nobody
+        if track and not track.unseen:
             head = Person(0, HeadPlace.of(track.face, frame.source.size))
         elif step.is_transition or (face and face.verdict is Verdict.DISSOLVED):
-            return
+            break
         else:
             matte = Matte(*matte_planes(_parse(frame.parser, frame.source)))
             head = head.move(step.motion, matte, float(abs(step.time_s - before_s)))
             if face and face.verdict is Verdict.OTHER and _find_track(frame, head.place):
                 head = replace(head, presence=0.0)  # somebody else has taken its place
-        yield _sight(step.time_s, head)
-        before_s = step.time_s
+        now, before_s = _sight(step.time_s, head), step.time_s
+        if not head.unseen_s:
+            yield from (one.between(last, now) for one in hidden)
+            last, hidden = now, []
+            yield now
+        elif face and head.unseen_s < _BRIEF_S:
+            hidden.append(now)
+        else:
+            yield from (*hidden, now)
+            hidden = []
+    yield from hidden
 
 
 def _sight(time_s: Fraction, head: Person) -> Sighting:
