@@ -86,7 +86,7 @@ def build(request: Request) -> Chain:
     )
     device = DeviceFacts(str(request.device), available_cores(), request.tensors, free)
     landmarks, face_models_note = None, None
-    if model is not None and settings.effects.faces > 0:
+    if model is not None and (settings.effects.faces > 0 or request.keeps_faces):
         landmarks, face_models_note = _load_face_models(request)
         model = replace(model, has_face_models=landmarks is not None)
     plan = make_plan(_supported_settings(request), source, model, device)
@@ -148,7 +148,7 @@ def build(request: Request) -> Chain:
                 things, survey = objects.assign_roles(things, survey, landmarks, host_parser(request, plan))
             request = replace(request, shot=replace(request.shot, survey=survey))
         persons = persons_stage(request, plan, backend, landmarks, faces, things)
-    stages = list_stages(request, plan, backend, models, keyframes, persons, composite, things)
+    stages = list_stages(request, plan, backend, models, keyframes, persons, composite, things, overlay)
     # Batches get their cuts while they are grouped.
     scan: list[Stage] = [] if plan.tensors else [Analyse(backend)]
     block = plan.colour_memory.block if plan.colour_memory else 0
@@ -231,7 +231,9 @@ def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None
     waits_for_face = is_optional and settings.layers == "on"  # the layer then has the note
     waiting: list[str] = []
     allowed = allow_face_models(settings, first_models)
-    models = face_models(waiting if waits_for_face else request.notes, allowed, daily=is_optional)
+    models = face_models(
+        waiting if waits_for_face else request.notes, allowed, daily=is_optional or request.keeps_faces
+    )
     return models, next(iter(waiting), None)
 
 
@@ -270,9 +272,10 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
     """Find the faces that the user has chosen, so that a wrong point is reported before the first frame."""
     settings = request.settings
     values = {"--keep-face": settings.keep_face, "--character": settings.character}
-    if not (options := [option for option, value in values.items() if value]):
+    options = [option for option, value in values.items() if value]
+    if not (options or request.keeps_faces):
         return None
-    if not settings.effects.faces:
+    if not (settings.effects.faces or request.keeps_faces):
         request.notes.extend(f"{option} has no effect, because no faces are redrawn" for option in options)
         return None
     has_paints = any(one.skin or one.hair for _, one in map(parse_character, settings.character or ()))

@@ -33,7 +33,9 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
     "character": CommandOption("Style", metavar="[X%,Y%[@TIME]:]KEY=VALUE,...", repeats=True,
         help="Choose how --faces anime draws the person at this point in every shot, or everyone; repeatable."
              " The keys are skin, hair, eyes and lips, each #RRGGBB, #RGB or a CSS colour name (hair also"
-             f" takes words such as blonde, and lips takes none); {_NAMED_VALUES}."),
+             f" takes words such as blonde, and lips takes none); {_NAMED_VALUES}."
+             " POINT:is=POINT says that a face is, in its shot, the person at the second point, and"
+             " POINT:is=other that it is somebody else."),
     "keep_face": CommandOption("Style", metavar="X%,Y%[@TIME]", repeats=True, is_shared=False,
         help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its"
              " shot. TIME defaults to --start. Repeat the option for more faces."),
@@ -52,7 +54,7 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
         help="How --painted moves the paint: cels cuts out the figures and moves them stiffly over one"
              " background, and flow moves each pixel by optical flow. auto chooses for each shot."),
     "update": CommandOption("Output", "flag", default=False, is_shared=False,
-        help="Replace an output of scenivid, and render only the shots whose options have changed."),
+        help="Replace an output of scenivid, and render only the shots that have changed."),
     "serial": CommandOption("Performance", "flag", default=False, help="No threads between the stages."),
     "workers": CommandOption("Long videos and clusters", "integer", 1, choices=("auto",), is_shared=False,
         help="Number of worker processes; auto is one per GPU or per four cores. A single video is split at"

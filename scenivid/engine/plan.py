@@ -188,7 +188,7 @@ class _Planner:
         return replace(plan, schedule=schedule)
 
     def choose_backend(self, plan: Plan) -> Plan:
-        planes_only = needs_planes(self.settings, plan.schedule.interval)
+        planes_only = needs_planes(self.settings, plan.schedule.interval) or self.model.kind == "keyframes"
         tensors, self.reasons["backend"] = _choose_backend(self.device, planes_only)
         if planes_only and plan.flow == "auto":
             self.reasons["flow"] = "DIS, as the run needs planes"

@@ -71,6 +71,8 @@ class Request:
     """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
     surveys: bool = True
     """False saves the survey of the people, for a chain that renders no frames."""
+    keeps_faces: bool = False
+    """For a shot without drawn faces in a run that has them: its people still get their paints."""
     still: bool = False
     """Whether the source is a single image, rather than a video or a preview of one."""
     colour_memory: bool = True

@@ -5,6 +5,7 @@ from __future__ import annotations
 from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
 from scenivid.engine.inference_sizes import is_layered
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.frame_selection import MAX_INTERVAL
 from scenivid.stages.analyse.stage import Schedule
@@ -47,7 +48,9 @@ def can_skip(settings: StylizeSettings) -> bool:
 def needs_planes(settings: StylizeSettings, interpolate: int | str) -> bool:
     """Whether the settings ask for something that only the plane backend can do, on any device."""
     asks_to_skip = settings.twos or interpolate not in ("auto", 1)
-    return (asks_to_skip and can_skip(settings)) or settings.has_keyframes
+    source = find_style_source(settings)
+    has_only_keyframes = isinstance(source, KeyframeSource) and source.background is None
+    return (asks_to_skip and can_skip(settings)) or has_only_keyframes
 
 
 def requested_interval(
@@ -80,9 +83,9 @@ def _allows_inbetweens(
     settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
 ) -> bool:
     effects = settings.effects
-    # Filmed pixels, patterns, painted keyframes and each frame's own highlights must not be warped.
+    # Filmed pixels, patterns and each frame's own highlights must not be warped.
     shows_source = effects.only or effects.mask or settings.strength < model.strength
-    if shows_source or effects.textures or settings.has_keyframes or settings.hdr == "keep":
+    if shows_source or effects.textures or settings.hdr == "keep":
         return False
     has_rates = is_layered(settings, model.card) and settings.quality in _DRAWING_RATES
     return has_rates and _is_automatic(settings, source, device)

@@ -61,8 +61,12 @@ def list_stages(
     persons: FollowPersons | None,
     composite: Stage | None,
     things: Sequence[Thing] = (),
+    overlay: KeyframeRenderer | None = None,
 ) -> list[Stage]:
-    """The stages in the order in which frames pass them, for either backend."""
+    """The stages in the order in which frames pass them, for either backend.
+
+    `keyframes` are opaque, and `overlay` has transparent ones.
+    """
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
     failures = FailurePolicy(settings.reading.on_error, request.notes)
     workers = plan.workers
@@ -96,6 +100,10 @@ def list_stages(
         stages.append(composite)
     if plan.schedule.kind == "inbetweens":
         stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
+        if overlay is not None:
+            from scenivid.stages.composite.late_overlay import LateOverlay
+
+            stages.append(LateOverlay(overlay, settings.strength, workers))
     if any(thing.action in ("keep", "only") for thing in things):
         masks = MaskObjects(backend, things, settings.outside == "transparent", workers)
         stages.append(MaskInbetweens(masks) if persons and plan.schedule.kind == "inbetweens" else masks)
@@ -202,6 +210,8 @@ def composite_stage(
 ) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
+    if plan.schedule.kind == "inbetweens":  # `LateOverlay` has them
+        keyframes = None
     if not (effects := plan.effects) and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask

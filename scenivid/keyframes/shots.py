@@ -33,18 +33,17 @@ def track_entries(source: Path, settings: StylizeSettings) -> StylizeSettings:
     clock = FrameClock(source, settings.reading)
     located = locate_entries(shot_entries(settings), clock)
     window = clock.starts.window(settings.start, settings.duration)
+    if not window:  # the run reports it
+        return settings
     pending = []
     with open_video(source, settings.decoder, None, None, settings.reading) as reader:
         cuts = SourceCuts(reader, settings.reading, settings.lut, list_edits(located))
         for frame, entry in located:
-            if (
-                entry.painted
-                and window
-                and not (cuts.separate(frame, window[0]) or cuts.separate(window[-1], frame))
-            ):
-                with errors_at(entry.place):
-                    images = list_painted(entry.painted, clock)
-                pending.append((entry, images, _find_shot(cuts, frame, clock.starts.count)))
+            if not entry.painted or cuts.separate(frame, window[0]) or cuts.separate(window[-1], frame):
+                continue
+            with errors_at(entry.place):  # a missing file is reported before anything is tracked
+                images = list_painted(entry.painted, clock)
+            pending.append((entry, images, _find_shot(cuts, frame, clock.starts.count)))
     tracked = {
         id(entry): _track(source, settings, entry, images, frames, clock) for entry, images, frames in pending
     }

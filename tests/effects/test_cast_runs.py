@@ -257,3 +257,13 @@ def test_a_named_head_gets_its_hair_although_no_face_is_found(dialogue, drawn, t
         frames = np.array([frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)], int)
     is_green = frames[..., 1] - frames[..., [0, 2]].max(-1) > 50
     assert is_green.mean((1, 2)).min() > 0.05
+
+
+def test_a_shot_whose_faces_are_kept_has_the_paints_of_its_characters(dialogue, drawn, tmp_path):
+    characters, paints = drawn
+    shots = [{"at": at, "faces": "keep"} for at in (1.2, 1.7)]
+    settings = replace(SETTINGS, character=["50%,50%@0:hair=#00C000"], shots=shots)
+    stylize(dialogue, tmp_path / "out.mkv", settings)
+    assert max(characters) < 2 * SHOT_FRAMES
+    for first in 0, SHOT_FRAMES:
+        assert abs(paints[first] - paints[first + 2 * SHOT_FRAMES]).max() < 8

@@ -24,6 +24,7 @@ from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
 from scenivid.errors import InputError
 from scenivid.imaging.canvas import Canvas
+from scenivid.keyframes.prepare import keyframe_settings
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths
@@ -156,6 +157,18 @@ def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device)
     results = _by_planes_and_tensors(pans, settings, device)
     assert np.abs(results[0] - read(pans)[0].numpy()).mean() > 20
     assert np.abs(results[0] - results[1]).mean() < 0.5  # their optical flows differ slightly
+
+
+def test_the_tensor_pipeline_lays_a_transparent_keyframe_over_its_style(pans, tmp_path, monkeypatch, device):
+    monkeypatch.setattr("scenivid.keyframes.prepare.identify_face_models", lambda: None)
+    layer = np.zeros((96, 160, 4), np.uint8)
+    layer[70:80, 100:110] = 255
+    cv2.imwrite(str(tmp_path / "dot.png"), layer)
+    settings = StylizeSettings(style="none", glow=0.5, batch=4)
+    painted = keyframe_settings(pans, f"{tmp_path / 'dot.png'}@0", settings, over="none")
+    plain, result = (_by_backend(pans, one, device, True) for one in (settings, painted))
+    changed = (plain != result).any(1)
+    assert result[0, :, 75, 105].min() > 250 and not changed[:, :60].any() and not changed[9:].any()
 
 
 def test_textures_give_the_same_bytes_when_resumed_shared_or_batched(pans, tmp_path, monkeypatch, device):

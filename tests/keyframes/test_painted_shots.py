@@ -66,7 +66,7 @@ def test_one_more_dot_renders_one_shot(over):
     assert update(paint(20, 60)) == 0
 
 
-@pytest.mark.parametrize("style", ["cel"])
+@pytest.mark.parametrize("style", ["cel", "scene"])
 def test_a_layer_changes_only_what_it_covers_in_its_own_shot(style):
     settings = replace(CEL, style=style, pixel_format="bgr0", inference_size=64)
     plain = render(settings)

@@ -70,6 +70,8 @@ class ChosenFaces:
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
     notes: list[str]
+    keeps_all: bool = False
+    """As `Request.keeps_faces`."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     @classmethod
@@ -118,7 +120,9 @@ class ChosenFaces:
             else:
                 raise ConfigError(f"--character {point}: {FILE_NEEDS_ONE_CAST}")
         origin_s = reader.info.start if reader else Fraction(0)
-        return cls(kept, everyone, characters, dict.fromkeys(named), origin_s, request.notes)
+        return cls(
+            kept, everyone, characters, dict.fromkeys(named), origin_s, request.notes, request.keeps_faces
+        )
 
     def assign_roles(
         self, survey: Survey, models: PeopleModels, parser: Parser
@@ -171,7 +175,7 @@ class ChosenFaces:
             elif target.role == person.role and not self._is_overruled(target, seen, everybody):
                 by_role.append(choices)
         chosen = reduce(or_, by_role + by_path, self.everyone)
-        return Kept(chosen) if is_kept else chosen
+        return Kept(chosen) if is_kept or self.keeps_all else chosen
 
     def _needs_path(self, target: _Target, pts: Fraction, everybody: Sequence[Person]) -> bool:
         """Whether two points compete for a role, or the roles may be wrong close to the point."""

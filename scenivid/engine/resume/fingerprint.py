@@ -15,7 +15,7 @@ from scenivid.engine.people.face_point import split_namings
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.settings import StylizeSettings, field_values, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at
-from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
 from scenivid.errors import InputError, ScenividError
 from scenivid.machine.compiled_cache import entry_name, file_sha256, model_cache
 from scenivid.styles.paths import find_weights, resolve_style_file
@@ -246,6 +246,8 @@ def digest_looks(
             stored["own_named_faces"] = [entry.time_text, *namings]
         if objects := entry.options.get("object"):
             stored["own_objects"] = [entry.time_text, *objects]
+        if keeps_faces(settings, entry, shot):
+            stored["keeps_faces"] = True
         if shot.carried != settings.carried:
             stored["own_keyframes"] = stored["carried"]
         digests.append(digest_look(stored))

@@ -65,7 +65,7 @@ class LocalInputs:
     def _list_namings(self, settings: StylizeSettings, frames: range) -> list[str]:
         """Those in the shot itself, and in the shots of the points that say who its people are."""
         choices, values = split_namings(settings.character)
-        if not values or not settings.effects.faces:
+        if not values:
             return []
 
         def find_frame(point: str) -> int:

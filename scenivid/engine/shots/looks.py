@@ -37,7 +37,14 @@ def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSe
         shot = replace(shot, object=(*inherited, *objects))
     if shot.faces == "anime" or points or characters:
         return shot
-    return replace(shot, keep_face=None, character=None)
+    return replace(
+        shot, keep_face=None, character=shot.character if keeps_faces(settings, entry, shot) else None
+    )
+
+
+def keeps_faces(run: StylizeSettings, entry: ShotEntry, shot: StylizeSettings) -> bool:
+    """Whether an entry leaves the run's characters undrawn in a shot with cels, which keeps their paints."""
+    return entry.options.get("faces") == "keep" and run.effects.faces > 0 and shot.layers == "on"
 
 
 def changes_any_shot(settings: StylizeSettings) -> bool:

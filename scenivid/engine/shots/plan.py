@@ -22,7 +22,7 @@ from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entrie
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.shots.entries import Located, ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.engine.shots.local_inputs import LocalInputs
-from scenivid.engine.shots.looks import settings_for_entry
+from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
@@ -48,6 +48,7 @@ class ShotLook:
 
     digest: str
     draws_faces: bool
+    """Whether they need the survey, as kept faces do for their paints."""
     entry: ShotEntry | None = field(default=None, compare=False)
     """An entry that gives these settings; None for those of the run."""
 
@@ -120,10 +121,11 @@ class ShotPlan:
         )
         if entry is None:
             return request
-        settings = resolve_times(reader.info.path, settings_for_entry(settings, entry))
+        shot = resolve_times(reader.info.path, settings_for_entry(settings, entry))
         return replace(
             request,
-            settings=settings,
+            settings=shot,
+            keeps_faces=keeps_faces(settings, entry, shot),
             stylizer=None if "style" in entry.options else request.stylizer,
             stored=request.stored if is_stored else None,
             tensors=False if is_stored else None,
@@ -314,7 +316,8 @@ class ShotPlanner:
         looks = {}
         for (key, entry), digest in zip(distinct.items(), digests, strict=True):
             if digest != self._run_look:
-                draws_faces = settings_for_entry(self.settings, entry).effects.faces > 0
+                shot = settings_for_entry(self.settings, entry)
+                draws_faces = shot.effects.faces > 0 or keeps_faces(self.settings, entry, shot)
                 models = self._face_models if draws_faces else []
                 looks[key] = ShotLook(digest_json([digest, models]), draws_faces, entry)
         run_look = ShotLook(self._run_look, self.settings.effects.faces > 0)

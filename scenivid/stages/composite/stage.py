@@ -22,7 +22,7 @@ from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.formats import concatenate_clips, convert_format
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.pipeline import Closeable, PooledStage
+from scenivid.stages.pipeline import Closeable, PooledStage, Product
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
@@ -67,8 +67,8 @@ class Composite(PooledStage):
     """Apply the layers to finished frames, several at once. The result doesn't depend on how many."""
 
     name = "composite"
-    provides = "composited"
-    needs = ("result",)
+    provides: Product = "composited"
+    needs: tuple[Product, ...] = ("result",)
     uses = ("matte", "overlays", "persons", "corrected")
 
     def __init__(

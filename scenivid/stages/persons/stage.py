@@ -98,7 +98,7 @@ class FollowPersons(Stage):
         if part.skipped or not part.mattes:
             return with_state(part, self)
         heads = Heads(*split(self.backend.upload(head_maps)))
-        if not any(state.cast.kept_choices for state in states):
+        if not any(None in state.cast.choices.values() for state in states):
             heads = replace(heads, kept=None)
         part = replace(part, heads=heads)
         if maps := [state.paints.map for state in states if state.paints.map]:
