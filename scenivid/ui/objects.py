@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -12,13 +12,14 @@ import cv2
 import numpy as np
 
 from scenivid.engine.build import select_device
+from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.preview.footage import open_at
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Grey
 from scenivid.machine.paths import cached_by_file
 from scenivid.objects.picker import ObjectPicker
-from scenivid.objects.selection import Selection
+from scenivid.objects.selection import ObjectEdit, Selection
 from scenivid.objects.source import ObjectSource
 from scenivid.objects.track import ObjectTrack
 from scenivid.ui.sources import SourceFile
@@ -46,6 +47,16 @@ class ObjectFinder:
         with self._use_picker(source, settings) as picker:
             return ObjectTrack(picker, selection).selected
 
+    def reach(self, source: SourceFile, time_s: Fraction, settings: StylizeSettings) -> None:
+        """Cache the mattes of the settings' objects in one frame. Following them there delays no click."""
+        edits = locate_edits(source.path, settings)
+        picker = _open_picker(source.path, source, settings.lut, settings.device, edits)
+        frame = picker.source.frame_at(time_s)
+        for text in settings.object or ():
+            selection = ObjectEdit.parse(text).selection
+            self.matte(source, selection, settings)
+            ObjectTrack(picker, selection).follow(range(frame, frame + 1))
+
     @contextmanager
     def _use_picker(self, source: SourceFile, settings: StylizeSettings) -> Iterator[ObjectPicker]:
         try:
@@ -60,7 +71,9 @@ def encode_matte(matte: Grey) -> bytes:
     return cv2.imencode(".png", np.dstack([np.full_like(matte, 255)] * 3 + [matte]))[1].tobytes()
 
 
-def _open_picker(path: Path, source: SourceFile, lut: Path | None, device: str) -> ObjectPicker:
+def _open_picker(
+    path: Path, source: SourceFile, lut: Path | None, device: str, cut_edits: Mapping[int, bool] | None = None
+) -> ObjectPicker:
     """`path` is that of `source`, for `cached_by_file`."""
     with open_at(source, None) as reader:
-        return ObjectPicker(ObjectSource(reader, source.reading, lut), str(select_device(device)))
+        return ObjectPicker(ObjectSource(reader, source.reading, lut, cut_edits), str(select_device(device)))

@@ -34,7 +34,6 @@ from scenivid.ui.choices import (
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
-from scenivid.ui.objects import ObjectFinder
 from scenivid.ui.shots import format_shots
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
@@ -81,7 +80,6 @@ class UiService:
     face_models: FaceModels = field(default_factory=FaceModels)
     precompiler: Precompiler = field(default_factory=lambda: Precompiler(everything=True))
     workers: WarmWorkers | None = None
-    objects: ObjectFinder = field(default_factory=ObjectFinder)
 
     def start_preview(
         self,
@@ -126,7 +124,7 @@ class UiService:
         """Have the workers load what a job and a video preview with these options need."""
         if self.workers is None or choices.painted or self.precompiler.progress is not None:
             return
-        choices = replace(choices, keep_face=None, character=None, mask=None, format=None)
+        choices = replace(choices, keep_face=None, character=None, object=None, mask=None, format=None)
         if source.still and choices.size is None and min(source.height, source.width) > _WARM_UP_SIDE:
             choices = replace(choices, size=f"{_WARM_UP_SIDE}p")
         job = self._preview_values(source, at, choices, files)

@@ -12,7 +12,7 @@ from scenivid.styles.paths import names_file
 
 SHOTS_FILE = "shots.toml"
 """The file that a job's equivalent command reads."""
-_LISTS = "keep_face", "character", "painted"
+_LISTS = "keep_face", "character", "object", "painted"
 """The options for which null is an empty list. For a file, it is the word none."""
 Entries = tuple[Mapping[str, Any], ...]
 

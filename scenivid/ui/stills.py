@@ -41,6 +41,7 @@ from scenivid.ui.images import (
     read_frame,
     square_pixels,
 )
+from scenivid.ui.objects import ObjectFinder
 from scenivid.ui.priority_lock import PriorityLock
 from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.storage import strip_folders
@@ -102,6 +103,7 @@ class StillRenderer:
         self._is_closed = False
         self._models = ModelCache(_CACHED_STYLES)
         self._lead_in = LeadIn(self._models)
+        self.objects = ObjectFinder()
         self._frames: OrderedDict[Hashable, Clip] = OrderedDict()
         self._stills: OrderedDict[tuple[Hashable, ...], Still] = OrderedDict()
         self._seconds: dict[tuple[Hashable, ...], float] = {}
@@ -158,6 +160,7 @@ class StillRenderer:
         settings = engine_settings(source.path, options, self._device, files)
         long_side = _FULL_SIZE_LONG_SIDE if whole else _render_long_side(source, settings)
         self._download_models(settings)
+        self._reach_objects(source, at, settings)
         is_small = thumbnail or small
 
         def render() -> Still:
@@ -192,6 +195,7 @@ class StillRenderer:
         """Render a frame as `still` does, but return its pixels."""
         settings = engine_settings(source.path, choices, self._device, files)
         self._download_models(settings)
+        self._reach_objects(source, at, settings)
         shot, _ = self.follow_shot(source, at, choices, files, LEAD_IN_WAIT_S)
         aspect = float(cached_probe(source.path).sample_aspect)
         with self._lock.hold(), _without_folders(files), _open_origin(source, settings) as reader:
@@ -237,9 +241,9 @@ class StillRenderer:
         """Stylize a camera frame from JPEG to JPEG. The future raises the same errors as `still`."""
 
         def stylize() -> bytes:
-            if choices.painted or choices.mask or choices.face_points:
+            if choices.painted or choices.mask or choices.face_points or choices.object:
                 raise ConfigError(
-                    "chosen faces, a mask and painted keyframes belong to a video, not to the camera"
+                    "chosen faces, objects, a mask and painted keyframes belong to a video, not to the camera"
                 )
             clip, settings = decode_camera_frame(image), choices.settings(self._device, files)
             self._download_models(settings)
@@ -268,7 +272,7 @@ class StillRenderer:
             InputError: the source can't be read.
             CheckpointError, ConfigError: the style can't be loaded or doesn't suit.
         """
-        no_effects = replace(choices, sky="keep", glow=0.0, faces="keep", only=None, mask=None)
+        no_effects = replace(choices, sky="keep", glow=0.0, faces="keep", only=None, mask=None, object=None)
         settings = engine_settings(source.path, no_effects, self._device, files)
         long_side = _render_long_side(source, settings)
         with self._lock.hold(low_priority=True), _without_folders(files):
@@ -352,6 +356,13 @@ class StillRenderer:
         read = partial(read_frame, source, at, long_side, *colour)
         return _cached(self._frames, (_frame_key(source, at, long_side), colour), read, _CACHED_FRAMES)
 
+    def _reach_objects(self, source: SourceFile, at: float, settings: StylizeSettings) -> None:
+        """It is called before the renderer is locked, so that the model holds up no other preview."""
+        if settings.object:
+            with self._lock.hold(), _without_folders({"source": source.path}):
+                frame = self._frame(source, at, _render_long_side(source, settings), settings)
+            self.objects.reach(source, _time_of(frame, source), settings)
+
     def _reach_faces(
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float
     ) -> bool:
@@ -394,7 +405,7 @@ def _without_folders(files: Files) -> Iterator[None]:
 
 def _open_origin(source: SourceFile, settings: StylizeSettings) -> AbstractContextManager[VideoReader | None]:
     """Open `Request.origin` if the settings need it."""
-    is_needed = settings.mask or list_points(settings.keep_face, settings.character)
+    is_needed = settings.mask or settings.object or list_points(settings.keep_face, settings.character)
     return open_at(source, None) if is_needed else nullcontext()
 
 

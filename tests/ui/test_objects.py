@@ -10,6 +10,7 @@ from PIL import Image
 from servers import h264_clip
 from test_cast import client as client
 from test_cast import upload
+from test_shots_api import render
 
 from scenivid.errors import ConfigError
 from scenivid.objects.sam import load_sam
@@ -27,10 +28,11 @@ def followed(monkeypatch):
     ranges = []
 
     def matte(picker, selection):
-        if selection.points[-1].x == 1:
+        left = selection.points[-1].x if selection.points else selection.box[0]
+        if left == 1:
             raise ConfigError("nothing is selected there")
         selected = np.zeros(picker.source.size, np.uint8)
-        selected[:, round(selection.points[-1].x * selected.shape[1]) :] = 255
+        selected[:, round(left * selected.shape[1]) :] = 255
         return selected
 
     def follow(track, frames, progress=None):
@@ -90,6 +92,23 @@ def test_following_can_be_cancelled_and_holds_up_no_preview(client, source, chil
     client.post(f"/api/previews/{task['id']}/cancel")
     wait_until(lambda: client.get(f"/api/previews/{task['id']}").json()["state"] == "stopped")
     children.go.set()
+
+
+def test_a_still_follows_its_objects_to_its_frame(client, source, followed):
+    request = {"source": source, "style": "none", "at": 0.5, "object": ["5%,5%:keep"]}
+    assert client.post("/api/stills", json=request).status_code == 200
+    assert followed == [range(12, 13)]
+    assert client.post("/api/live?options=" + '{"object":["5%25,5%25:keep"]}').status_code == 422
+
+
+def test_a_job_with_other_objects_or_names_updates_the_last_result(client, source, children):
+    render(client, source)
+    job = render(client, source, object=["5%,5%@6f:only"])
+    assert children.settings().object == ("5%,5%@0.250000:only",) and children.settings().update
+    assert "--object 5%,5%@0.250000:only" in job["command"]
+    render(client, source)
+    render(client, source, faces="anime", style="anime", character=["5%,5%:is=other"])
+    assert [values["updates"] for values in children.values] == [False, True, True, True]
 
 
 def test_bad_input_gets_one_line(client, source, children, followed, tmp_path):

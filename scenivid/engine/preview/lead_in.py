@@ -235,6 +235,7 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
         carried=None,
         keep_face=None,
         character=None,
+        object=None,
         **defaults | effects,
     )
 

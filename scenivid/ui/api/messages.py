@@ -121,6 +121,7 @@ JOB_OPTIONS: dict[str, Any] = {
         "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character;"
         " POINT:is=POINT and POINT:is=other say who a face is in its shot",
     },
+    "object": {"type": "array", "items": TEXT, "description": "things to follow, as in --object"},
     "shots": {
         "type": "array",
         "items": {"type": "object", "required": ["at"]},

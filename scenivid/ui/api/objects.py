@@ -40,7 +40,7 @@ class _FollowBody(_SelectionBody):
 
 def add_objects(router: APIRouter, service: UiService) -> None:
     """Add the routes below /objects."""
-    finder = service.objects
+    finder = service.stills.objects
 
     def find(user: str, body: JobBody) -> tuple[SourceFile, StylizeSettings]:
         choices = body.choices()

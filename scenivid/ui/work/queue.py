@@ -114,7 +114,7 @@ class Queue(ChildRunner):
         for job in self.all(user):
             is_comparable = job.source_path == source and job.choices.of_whole_file == choices.of_whole_file
             if job.state == "done" and is_comparable and not job.still and self.jobs.result(job).exists():
-                return job if job.choices.shots or choices.shots else None
+                return job if job.choices.has_local_edits or choices.has_local_edits else None
         return None
 
     def finished(self) -> list[UiJob]:
