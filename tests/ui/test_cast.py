@@ -8,7 +8,7 @@ from fake_children import wait_until
 from fastapi.testclient import TestClient
 from servers import h264_clip
 
-from scenivid.engine.people.face_point import list_points
+from scenivid.engine.people.face_point import list_points, parse_naming, split_namings
 from scenivid.engine.resume.states import save_states
 from scenivid.engine.resume.work_folder import work_folder
 from scenivid.engine.shot_state import ShotState
@@ -23,7 +23,7 @@ from scenivid.ui.work.render import render_job
 
 PORTRAITS = ["30%,50%@0.25", "70%,50%@0.5"]
 POSITIONS = (30, 50, 70)
-"""Of the three people in every frame, in percent of its width. The survey misses the middle one."""
+"""Of the three people in the first second, in percent of its width. The survey misses the middle one."""
 EMBEDDING = "0.123456"
 
 
@@ -39,13 +39,21 @@ def surveys(monkeypatch):
         return found if len(calls) > 1 else None
 
     def describe_faces(source, time_s, settings, *_):
-        points = list_points(settings.keep_face, settings.character)
+        choices, namings = split_namings(settings.character)
+        points = list_points(settings.keep_face, choices)
+
+        def identify(x):
+            named_by = [value for value in namings if value.startswith(f"{x}%")]
+            return {"named_by": named_by, "character": parse_naming(named_by[0]).same if named_by else None}
+
         return [
             {"x": x / 100, "y": 0.5, "radius_x": 0.07, "radius_y": 0.11}
             | {"point": f"{x}%,51%@{float(time_s):.3g}"}
             | {"chosen_by": [point for point in points if point.startswith(f"{x}%")]}
             | {"kept_by": [point for point in settings.keep_face or () if point.startswith(f"{x}%")]}
+            | identify(x)
             for x in POSITIONS
+            if time_s < 1
         ]
 
     monkeypatch.setattr("scenivid.engine.preview.lead_in.LeadIn.survey", survey)

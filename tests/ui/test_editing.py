@@ -100,7 +100,7 @@ def test_the_preview_comes_before_the_tiles_and_says_while_it_is_provisional(pag
 
 
 def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monkeypatch):
-    circle = {"y": 0.6, "radius_x": 0.1, "radius_y": 0.17, "chosen_by": [], "kept_by": []}
+    circle = {"y": 0.6, "radius_x": 0.1, "radius_y": 0.17, "chosen_by": [], "kept_by": [], "named_by": []}
     faces = [circle | {"x": x, "point": f"{x:.0%},60%@0"} for x in (0.3, 0.7)]
     monkeypatch.setattr("quick_server.QuickStills.faces", lambda *_: faces)
     monkeypatch.setattr("quick_server.QuickStills.cast", lambda *_: [])  # the survey has missed both

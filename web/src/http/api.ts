@@ -1,6 +1,6 @@
 /** Requests to the HTTP API, and the shapes of its answers. */
 import { sleep } from "../ui/async.ts";
-import type { Failure, Job, Offer, Options, Painting, Source, Track } from "../ui/backend.ts";
+import type { Failure, Job, Offer, Options, Painting, Source, Span, Track } from "../ui/backend.ts";
 import { localError, t } from "../ui/i18n.ts";
 
 const POLL_MS = 400;
@@ -69,6 +69,8 @@ export interface Task {
   followed?: boolean;
   provisional?: boolean;
   keyframes?: ApiKeyframes;
+  covered?: Span;
+  spans?: Span[];
   sheets?: { name: string }[];
   missing_shots?: number[];
   complete_count?: number | null;

@@ -8,6 +8,7 @@ import { type ApiSource, get, post, query, remove, request, runTask, type Task, 
 import { checkModels, previewable } from "./face-models.tsx";
 import { refreshJobs, toProgress, watchJobs } from "./jobs.ts";
 import { keyframes } from "./keyframes.ts";
+import { objects } from "./objects.ts";
 import { server, slots, watchKernels } from "./server.tsx";
 import { upload } from "./upload.ts";
 
@@ -176,6 +177,7 @@ const http: Backend = {
     remove: ({ id }) => remove(`looks/${id}?undo=true`),
     restore: ({ id }) => post(`looks/${id}/restore`),
   },
+  objects,
   keyframes,
 };
 

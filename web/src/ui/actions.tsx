@@ -10,7 +10,7 @@ import { canMeasure, showFlicker } from "./flicker.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
 import { KeyframeProgress } from "./paintings.tsx";
-import { choosingFaces, following, inspected, playResult, stop, watched } from "./playback.ts";
+import { following, inspected, picking, playResult, stop, watched } from "./playback.ts";
 import { obstacle } from "./round-trip.ts";
 import {
   backend,
@@ -62,8 +62,7 @@ let awaited: number | undefined;
 function watch(): void {
   stop();
   [awaited, following.value, failure.value] = [clip.value?.key, !editsShot.value, null];
-  choosingFaces.value = false;
-  lastChanged.value = inspected.value = watched.value = null;
+  picking.value = lastChanged.value = inspected.value = watched.value = null;
 }
 
 /** Clips that are still being opened follow as soon as they are, with the settings of this moment. */

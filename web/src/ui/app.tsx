@@ -13,8 +13,9 @@ import { FlickerDialog } from "./flicker.tsx";
 import { language, LANGUAGES, t } from "./i18n.ts";
 import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
+import { ObjectTracking } from "./object-tracking.tsx";
 import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
-import { choosingFaces, togglePlayback } from "./playback.ts";
+import { picking, togglePlayback } from "./playback.ts";
 import { removed, Results, WatchedResult } from "./results.tsx";
 import { RoundTripTasks } from "./round-trip.ts";
 import { CutSearch } from "./shots.tsx";
@@ -42,7 +43,9 @@ import "./css/base.css";
 import "./css/stage.css";
 import "./css/page.css";
 import "./css/options.css";
+import "./css/picking.css";
 import "./css/faces.css";
+import "./css/objects.css";
 import "./css/round-trip.css";
 
 const systemDark = matchMedia("(prefers-color-scheme: dark)");
@@ -63,7 +66,7 @@ export async function mount(to: Backend): Promise<void> {
   });
   document.onfullscreenchange = () => void (document.fullscreenElement || (fullscreen.value = false));
   document.onkeydown = event => {
-    if (event.key === "Escape") fullscreen.value = sheetOpen.value = choosingFaces.value = false;
+    if (event.key === "Escape") [fullscreen.value, sheetOpen.value, picking.value] = [false, false, null];
     if (
       event.key !== " " ||
       !(event.target as Element).matches("body, [type=range]") ||
@@ -169,6 +172,7 @@ function Editor() {
         {cameraOpen.value ? <CameraActions /> : <Actions />}
       </div>
       {backend.cuts && of && of.frames > 1 && <CutSearch of={of} />}
+      {backend.objects && of && of.frames > 1 && <ObjectTracking key={of.id} of={of} />}
       {backend.keyframes && <RoundTripTasks />}
     </section>
   );

@@ -15,6 +15,8 @@ export interface Options extends StyleOptions {
   keep_face: string[] | null;
   /** Colours, eye designs, lips, beards and glasses; see `characters.ts`. */
   character: string[] | null;
+  /** Selected things, each with its action; see `selections.ts`. */
+  object: string[] | null;
   /** `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
   mask: string | null;
   /** `ID@SECONDS` binds an image to a frame. */
@@ -114,9 +116,19 @@ export type Face = {
   point: string;
   chosen_by: string[];
   kept_by: string[];
+  /** The values of `character` that say who it is in its shot. */
+  named_by: string[];
+  /** A point that stands for its person, if that is known. */
+  character: string | null;
   /** The time of its frame. */
   at: number;
 };
+
+/** The times at which something begins and ends. */
+export type Span = [start: number, end: number];
+
+/** An object has been followed through `covered` so far, and was found in `spans`. */
+export type Followed = Progress & { covered?: Span; spans: Span[] };
 
 /** Below 1, `leadIn` is the analysed fraction of the shot before the frame; asking again continues. Until then, sky and light are provisional. */
 export type Still = { image: ImageBitmap; notes?: Note[]; leadIn?: number };
@@ -271,6 +283,21 @@ export interface Backend {
   skyUrl?(name: string): string;
   /** Loads the user's own style from a file with one of these suffixes. */
   styleFiles?: { suffixes: string[]; load(file: File): Promise<Style> };
+  /** A `selection` is a value of `object`, whose action doesn't matter. */
+  objects?: {
+    /** Gets ready for selections in a frame. It throws if something has to be installed first. */
+    prepare(source: Source, at: number): Promise<void>;
+    /** The matte of a selection in its own frame, as the image's alpha. The caller owns the image. */
+    matte(source: Source, selection: string): Promise<ImageBitmap>;
+    /** Follows a selection through a range, outwards from its frame. It returns false if that was stopped. */
+    follow(
+      source: Source,
+      selection: string,
+      trim: Trim,
+      signal: AbortSignal,
+      onUpdate: (followed: Followed) => void,
+    ): Promise<boolean>;
+  };
   presets?: {
     list(): Promise<Preset[]>;
     save(name: string, source: Source, at: number, options: Options): Promise<void>;

@@ -1,11 +1,22 @@
-/** The values of the option `character`: `[POINT:]KEY=VALUE,…`. */
+/** The values of the option `character`: `[POINT:]KEY=VALUE,…`, and those that say who a face is: `POINT:is=POINT` or `POINT:is=other`. */
 
 export type Traits = Partial<Record<"skin" | "hair" | "eyes" | "lips" | "design" | "beard" | "glasses", string>>;
 /** The choices for the face at a `Face.point`. Those for everyone have an empty point. */
 export type Character = { point: string; traits: Traits };
 
+/** The face at `point` is the person at `same`, which may be `OTHER`. */
+export type Naming = { value: string; point: string; same: string };
+export const OTHER = "other";
+
+export const parseNamings = (values: string[] | null): Naming[] =>
+  (values ?? []).flatMap(value => {
+    const [point, same] = value.toLowerCase().split(/:\s*is\s*=\s*/);
+    return same ? [{ value, point, same }] : [];
+  });
+
 export function parseCharacters(values: string[] | null): Character[] {
-  return (values ?? []).map(value => {
+  const choices = (values ?? []).filter(value => !parseNamings([value]).length);
+  return choices.map(value => {
     const colon = value.lastIndexOf(":"),
       pairs = value
         .slice(colon + 1)
@@ -19,7 +30,7 @@ export function parseCharacters(values: string[] | null): Character[] {
 }
 
 /** Characters without any choice are left out. */
-export function formatCharacters(characters: Character[]): string[] | null {
+export function formatCharacters(characters: Character[], namings: Naming[] = []): string[] | null {
   const values = characters.flatMap(({ point, traits }) => {
     const pairs = Object.entries(traits)
       .filter(([, value]) => value)
@@ -27,9 +38,13 @@ export function formatCharacters(characters: Character[]): string[] | null {
       .join();
     return pairs ? [point ? `${point}:${pairs}` : pairs] : [];
   });
+  values.push(...namings.map(({ value }) => value));
   return values.length ? values : null;
 }
 
 /** The choices that a style without cels accepts. */
 export const withoutPaints = (values: string[] | null) =>
-  formatCharacters(parseCharacters(values).map(({ point, traits: { skin, hair, ...traits } }) => ({ point, traits })));
+  formatCharacters(
+    parseCharacters(values).map(({ point, traits: { skin, hair, ...traits } }) => ({ point, traits })),
+    parseNamings(values),
+  );

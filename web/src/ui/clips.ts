@@ -4,6 +4,7 @@ import type { Job, Painting, ShotOptions, Source } from "./backend.ts";
 import { localError, parseTime, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult, watched } from "./playback.ts";
+import { formatObject, parseObject } from "./selections.ts";
 import {
   backend,
   cameraOpen,
@@ -46,6 +47,7 @@ export const newClip = (title: string, more: Partial<Clip>): Clip => ({
   mask: null,
   keep_face: null,
   character: null,
+  object: null,
   shots: null,
   ...more,
 });
@@ -158,9 +160,18 @@ export function toPainting(entry: string, known: Painting[] = []): Painting {
   return { ...known.find(one => one.image === image && one.time === time), image, time, problem: null };
 }
 
-/** A job that a script has submitted may give the time of a shot as text. */
-const inSeconds = (entry: ShotOptions, { rate }: Source): ShotOptions =>
-  typeof entry.at === "number" ? entry : { ...entry, at: parseTime(String(entry.at).replace(/s$/, ""), rate) };
+/** A job that a script has submitted may give a time as text. */
+const toSeconds = (time: number | string, { rate }: Source) =>
+  typeof time === "number" ? time : parseTime(time.replace(/s$/, ""), rate);
+
+/** Objects with their times in seconds. Those without a time are selected at `start`. */
+const objectsInSeconds = (values: string[] | string, start: number, of: Source) =>
+  [values].flat().map(value => formatObject(parseObject(value, time => toSeconds(time ?? start, of))));
+
+function inSeconds(entry: ShotOptions, of: Source): ShotOptions {
+  const at = toSeconds(entry.at, of);
+  return { ...entry, at, ...(entry.object && { object: objectsInSeconds(entry.object, at, of) }) };
+}
 
 /** Goes to the clip of a job and plays its result. That changes no option. */
 export async function watchJob({ id, source }: Job): Promise<void> {
@@ -208,6 +219,7 @@ export function adoptOptions({
       );
     setOptions({
       ...rest,
+      object: rest.object && objectsInSeconds(rest.object, rest.start ?? 0, source),
       shots: rest.shots?.map(entry => inSeconds(entry, source)) ?? null,
       [isImage ? "picture" : "format"]: format,
     });

@@ -15,6 +15,8 @@ const ICONS = {
   trimStart: "M13 5H8v14h5",
   trimEnd: "M11 5h5v14h-5",
   add: "M12 5v14M5 12h14",
+  subtract: "M5 12h14",
+  box: "M4 6h16v12H4z",
   fullscreen: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",
   audio: "M4 10v4h3l5 4V6l-5 4zM16 9q2 3 0 6M19 7q3 5 0 10",
   theme: "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16v16M15 5v14M17.5 7v10",
@@ -87,13 +89,14 @@ type ChoiceProps = {
   title?: string;
   name?: string;
   checked: boolean;
+  disabled?: boolean;
   onChange(checked: boolean): void;
   children: ComponentChildren;
 };
 
 /** A radio button of the group `name`, or without a name a checkbox. */
-export function Choice({ class: kind = "chip", title, name, checked, onChange, children }: ChoiceProps) {
-  const input = { type: (name ? "radio" : "checkbox") as "radio", name, checked };
+export function Choice({ class: kind = "chip", title, name, checked, disabled, onChange, children }: ChoiceProps) {
+  const input = { type: (name ? "radio" : "checkbox") as "radio", name, checked, disabled };
   return (
     <label class={kind} title={title}>
       <input {...input} onChange={event => onChange(event.currentTarget.checked)} />
@@ -120,6 +123,44 @@ export function Group({
       {status}
       <div class={kind}>{children}</div>
     </div>
+  );
+}
+
+type SwatchProps = { name: string; colours: string[]; value?: string; onChange(colour: string): void };
+
+/** Radio buttons of the group `name` for some colours, and a button for any other. */
+export function Swatches({ name, colours, value, onChange }: SwatchProps) {
+  const isCustom = value && !colours.includes(value);
+  return (
+    <>
+      {colours.map(colour => (
+        <Choice
+          class="tool swatch"
+          name={name}
+          title={colour}
+          checked={colour === value}
+          onChange={() => onChange(colour)}
+        >
+          <i style={`background:${colour}`} />
+          <span class="hidden">{colour}</span>
+        </Choice>
+      ))}
+      <label class={isCustom ? "tool swatch chosen" : "tool swatch"} title={t("face_custom")}>
+        <input
+          type="color"
+          aria-label={t("face_custom")}
+          value={value?.startsWith("#") ? value : colours[2]}
+          onInput={event => onChange(event.currentTarget.value)}
+        />
+        {isCustom ? (
+          <i style={{ backgroundColor: value }} />
+        ) : (
+          <i>
+            <Icon name="add" />
+          </i>
+        )}
+      </label>
+    </>
   );
 }
 
@@ -167,7 +208,7 @@ export function ignoreSecondClicks(): void {
   for (const type of ["mousedown", "click"] as const) addEventListener(type, check, true);
 }
 
-const focus = (element: HTMLElement | null) => element?.focus();
+export const focus = (element: HTMLElement | null) => element?.focus();
 
 /** Says what was deleted. Its button takes the focus, which the deleted item had. */
 export function Deleted({ title, onUndo }: { title: string; onUndo(): unknown }) {

@@ -11,6 +11,8 @@ const KINDS: [RegExp, Key][] = [
   [/disk space|no space|storage space|disk is full/i, "error_disk"],
   [/matches no frame|keyframe|painted/, "error_keyframe"],
   [/no face at that point/, "error_face"],
+  [/nothing is selected/, "error_selection"],
+  [/ needs \S+: .*install/, "error_install"],
   [/\bsky\b/, "error_sky"],
   [/\b(mask|matte)\b/, "error_mask"],
   [/not (a video|an image)|no video|can't (be )?read|unsupported/, "error_format"],

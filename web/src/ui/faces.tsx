@@ -1,12 +1,14 @@
 /** Choosing how faces are drawn: each face in the frame gets a button, and a panel with the cast takes the place of the options. */
-import { batch, computed, signal } from "@preact/signals";
-import { useLayoutEffect } from "preact/hooks";
+import { batch, computed, signal, useSignal } from "@preact/signals";
+import { useId, useLayoutEffect } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Face, Source } from "./backend.ts";
-import { formatCharacters, parseCharacters, type Traits, withoutPaints } from "./characters.ts";
-import { Button, Choice, Group, Icon } from "./controls.tsx";
+import { formatCharacters, OTHER, parseCharacters, parseNamings, type Traits, withoutPaints } from "./characters.ts";
+import { Button, Choice, Group, Icon, Swatches } from "./controls.tsx";
 import { type Key, t } from "./i18n.ts";
-import { choosingFaces, movePlayhead, stop, zoomed } from "./playback.ts";
+import { movePlayhead, picking } from "./playback.ts";
+import { PointLayer } from "./point-layer.tsx";
+import { formatPlace } from "./selections.ts";
 import {
   backend,
   clip,
@@ -15,6 +17,7 @@ import {
   options,
   previewOptions,
   recognition,
+  report,
   revision,
   setOptions,
   source,
@@ -53,23 +56,31 @@ const selected = signal<Face | null>(null);
 const unidentified = signal<string | null>(null);
 const characters = computed(() => parseCharacters(clip.value?.character ?? null));
 const kept = computed(() => clip.value?.keep_face ?? []);
-/** The points for which anything is chosen. */
+const namings = computed(() => parseNamings(clip.value?.character ?? null));
+/** The points for which a trait is chosen, or whose face is kept. */
+const chosenPoints = computed(() => [...kept.value, ...characters.value.map(({ point }) => point)]);
 export const editedPoints = computed(() => [
-  ...new Set([...kept.value, ...characters.value.map(({ point }) => point)]),
+  ...new Set([...chosenPoints.value, ...namings.value.map(({ point }) => point)]),
 ]);
+/** The next click on the stage marks the head of the selected person. */
+const markingHead = signal(false);
+/** The naming that the back end is checking. An empty `same` removes one. */
+const checked = signal<{ same: string } | null>(null);
 
 const frameOf = ({ at }: Face) => Math.round(at * (source.value?.rate ?? 0));
-const ownPoints = (face: Face) => [...face.chosen_by, face.point];
+const ownPoints = (face: Face) => [...face.chosen_by, ...(face.character ? [face.character] : []), face.point];
 
-/** Two faces are one person's if they share a point, or a place in a frame. */
-function isSamePerson(one: Face, other: Face): boolean {
+function isSameFace(one: Face, other: Face): boolean {
   const distance = Math.hypot((one.x - other.x) / one.radius_x, (one.y - other.y) / one.radius_y);
-  const sharesPoint = ownPoints(one).some(point => ownPoints(other).includes(point));
-  return sharesPoint || (frameOf(one) === frameOf(other) && distance < SAME_FACE);
+  return frameOf(one) === frameOf(other) && distance < SAME_FACE;
 }
 
-const findPerson = (among: Face[] | null, face: Face | null) =>
-  (face && among?.find(one => isSamePerson(one, face))) ?? null;
+/** The same face, or else one that shares a point with it. Lookalikes in one frame may share their points. */
+function findPerson(among: Face[] | null, face: Face | null): Face | null {
+  if (!face || !among) return null;
+  const sharesPoint = (one: Face) => ownPoints(one).some(point => ownPoints(face).includes(point));
+  return among.find(one => isSameFace(one, face)) ?? among.find(sharesPoint) ?? null;
+}
 
 /** All points that are known to mean a face's person. */
 const pointsOf = (face: Face | null) =>
@@ -84,11 +95,36 @@ const traitsOf = (face: Face | null): Traits =>
 function setTraits(changes: Traits): void {
   const points = pointsOf(selected.value),
     others = characters.value.filter(({ point }) => !points.includes(point));
-  const point = points.find(one => editedPoints.value.includes(one)) ?? selected.value?.point ?? "";
+  const face = selected.value,
+    own = face?.named_by.length ? face.character : face?.point; // the choice stays with the person if the name is removed
+  const point = points.find(one => chosenPoints.value.includes(one)) ?? own ?? "";
   setOptions({
-    character: formatCharacters([...others, { point, traits: { ...traitsOf(selected.value), ...changes } }]),
+    character: formatCharacters([...others, { point, traits: { ...traitsOf(face), ...changes } }], namings.value),
   });
 }
+
+/** Says who a face is in its shot. That is stored only once the back end has found both heads, and so it breaks no preview. */
+async function nameFace({ point, named_by, at }: Pick<Face, "point" | "named_by" | "at">, same: string): Promise<void> {
+  const added = same ? [`${point}:is=${same}`] : [],
+    rename = (values: string[] | null) => [...(values ?? []).filter(value => !named_by.includes(value)), ...added];
+  const request = (checked.value = { same }),
+    values = stageOptions.value;
+  try {
+    const list = await backend.faces!(source.value!, at, { ...values, character: rename(values.character) });
+    if (checked.value !== request) return;
+    const character = rename(clip.value!.character);
+    batch(() => {
+      found.value = { at, faces: list };
+      selected.value = list.find(one => one.named_by.includes(added[0]) || one.point === point) ?? null;
+      setOptions({ character: character.length ? character : null });
+    });
+  } finally {
+    if (checked.value === request) checked.value = null;
+  }
+}
+
+/** What a naming calls a person. */
+const nameOf = (person: Face) => person.character ?? person.point;
 
 /** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
 const keepsFace = (point: string, face: Face) => point === face.point || face.kept_by.includes(point);
@@ -97,12 +133,6 @@ const isKept = (face: Face | null) => face !== null && kept.value.some(point => 
 function setKept(face: Face, keep: boolean): void {
   const next = keep ? [...kept.value, face.point] : kept.value.filter(point => !keepsFace(point, face));
   setOptions({ keep_face: next.length ? next : null });
-}
-
-export function chooseFaces(): void {
-  stop();
-  zoomed.value = false;
-  choosingFaces.value = !choosingFaces.value;
 }
 
 /** The stage shows the person's best view, so that the edits can be seen. */
@@ -122,6 +152,18 @@ function setRecognition(on: boolean): void {
     const whenOn = styleDefaults(options.value.style).face_recognition === "on" ? null : "on";
     setOptions({ face_recognition: on ? whenOn : "off" });
   });
+}
+
+/** For a head that is turned away, and so has no face to tap. */
+function HeadPicker({ person, at }: { person: Face; at: number }) {
+  const cursor = useSignal({ x: 0.5, y: 0.5 });
+  function mark() {
+    const point = `${formatPlace(cursor.value.x, cursor.value.y)}@${at}`;
+    markingHead.value = false;
+    document.getElementById("faces-done")!.focus(); // the layer can't keep it
+    nameFace({ point, named_by: [], at }, nameOf(person)).catch(report);
+  }
+  return <PointLayer takesFocus cursor={cursor} hint={t("head_keys")} aria-label={t("head_about")} onPress={mark} />;
 }
 
 export function FacePicker({ source: of }: { source: Source }) {
@@ -147,18 +189,21 @@ export function FacePicker({ source: of }: { source: Source }) {
         });
       if (!obsolete.aborted) cast.value = people;
     },
-    [[...editedPoints.value].sort(), kept.value, unidentified.value, recognition.value, revision.value],
+    [[...editedPoints.value].sort(), kept.value, namings.value, unidentified.value, recognition.value, revision.value],
   );
   useLayoutEffect(
     () => () =>
       batch(() => {
-        choosingFaces.value = false;
-        cast.value = found.value = selected.value = unidentified.value = null;
+        if (picking.value === "faces") picking.value = null;
+        cast.value = found.value = selected.value = unidentified.value = checked.value = null;
+        markingHead.value = false;
       }),
     [],
   );
+  const person = findPerson(cast.value, selected.value);
+  if (markingHead.value && person) return <HeadPicker person={person} at={at} />;
   return (
-    <div class="faces">
+    <div class="picker faces">
       {faces.value?.map((face, index) => (
         <Button
           class="face"
@@ -190,10 +235,13 @@ function Named({ name }: { name: keyof typeof NAMED }) {
 /** A person as filmed and as drawn. Only the choices that concern them are sent, so other edits render nothing. */
 function Portraits({ person }: { person: Face }) {
   const point = person.point;
-  const character = formatCharacters([
-    { point: "", traits: traitsOf(null) },
-    { point, traits: traitsOf(person) },
-  ]);
+  const character = formatCharacters(
+    [
+      { point: "", traits: traitsOf(null) },
+      { point, traits: traitsOf(person) },
+    ],
+    parseNamings(person.named_by),
+  );
   const drawn = {
     ...previewOptions.value,
     character: drawsCels(options.value) ? character : withoutPaints(character),
@@ -248,8 +296,47 @@ function Cast() {
   );
 }
 
+/** Who the selected face is in this shot. Without a face in this frame, the selected person's head can be marked. */
+function Identity({ face }: { face: Face | null }) {
+  const id = useId(),
+    people = cast.value ?? [],
+    person = findPerson(people, selected.value);
+  if (!face)
+    return (
+      person &&
+      faces.value && (
+        <div class="row last">
+          <Button aria-pressed={markingHead.value} onClick={() => (markingHead.value = !markingHead.value)}>
+            {t("head_mark", { n: people.indexOf(person) + 1 })}
+          </Button>
+        </div>
+      )
+    );
+  const same = checked.value?.same ?? parseNamings(face.named_by).at(-1)?.same ?? "",
+    named = people.find(one => ownPoints(one).includes(same));
+  // Somebody else joins the cast, but can't be named after themselves.
+  const isItself = (one: Face) => same === OTHER && one.named_by.some(value => face.named_by.includes(value));
+  return (
+    <div class="row last">
+      <label for={id}>{t("face_identity")}</label>
+      <select
+        id={id}
+        value={named ? nameOf(named) : same}
+        onChange={event => nameFace(face, event.currentTarget.value).catch(report)}
+      >
+        <option value="">{t("face_auto")}</option>
+        {people.map(
+          (one, index) => !isItself(one) && <option value={nameOf(one)}>{t("person_n", { n: index + 1 })}</option>,
+        )}
+        <option value={OTHER}>{t("face_other")}</option>
+      </select>
+    </div>
+  );
+}
+
 function hintKey(face: Face | null): Key {
-  if (!faces.value) return "faces_searching";
+  if (!faces.value || checked.value) return "faces_searching";
+  if (markingHead.value) return "head_about";
   if (face) return "face_keep_about";
   return faces.value.length ? "faces_about" : "faces_none";
 }
@@ -257,17 +344,18 @@ function hintKey(face: Face | null): Key {
 export function FacePanel() {
   const face = findPerson(faces.value, selected.value);
   return (
-    <section class="face-panel panel" aria-labelledby="faces-title">
+    <section class="picker-panel panel" aria-labelledby="faces-title">
       <div class="row title">
         <h2 id="faces-title">{t("faces")}</h2>
         <Button disabled={!editedPoints.value.length} onClick={() => setOptions({ character: null, keep_face: null })}>
           {t("faces_reset")}
         </Button>
-        <Button id="faces-done" onClick={chooseFaces}>
+        <Button id="faces-done" onClick={() => (picking.value = null)}>
           {t("done")}
         </Button>
       </div>
       <Cast />
+      {!source.value?.isImage && <Identity face={face} />}
       <fieldset class="panel" disabled={isKept(face)}>
         {drawsCels(options.value) && (
           <>
@@ -314,8 +402,7 @@ function Unset({ name }: { name: keyof Traits }) {
 }
 
 function Colours({ name }: { name: keyof typeof SWATCHES }) {
-  const value = traitsOf(selected.value)[name],
-    isCustom = value && value !== "none" && !SWATCHES[name].includes(value);
+  const value = traitsOf(selected.value)[name];
   return (
     <Group label={t(`face_${name}`)}>
       <Unset name={name} />
@@ -324,33 +411,12 @@ function Colours({ name }: { name: keyof typeof SWATCHES }) {
           {t("face_lips_none")}
         </Choice>
       )}
-      {SWATCHES[name].map(colour => (
-        <Choice
-          class="tool swatch"
-          name={name}
-          title={colour}
-          checked={colour === value}
-          onChange={() => setTraits({ [name]: colour })}
-        >
-          <i style={`background:${colour}`} />
-          <span class="hidden">{colour}</span>
-        </Choice>
-      ))}
-      <label class={isCustom ? "tool swatch chosen" : "tool swatch"} title={t("face_custom")}>
-        <input
-          type="color"
-          aria-label={t("face_custom")}
-          value={value?.startsWith("#") ? value : SWATCHES[name][2]}
-          onInput={event => setTraits({ [name]: event.currentTarget.value })}
-        />
-        {isCustom ? (
-          <i style={`background:${value}`} />
-        ) : (
-          <i>
-            <Icon name="add" />
-          </i>
-        )}
-      </label>
+      <Swatches
+        name={name}
+        colours={SWATCHES[name]}
+        value={value === "none" ? undefined : value}
+        onChange={colour => setTraits({ [name]: colour })}
+      />
     </Group>
   );
 }

@@ -7,10 +7,12 @@ import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
 import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
-import { chooseFaces, editedPoints, FacePanel } from "./faces.tsx";
+import { editedPoints, FacePanel } from "./faces.tsx";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
-import { choosingFaces } from "./playback.ts";
+import { objects } from "./object-edits.ts";
+import { ObjectPanel } from "./objects.tsx";
+import { picking, startPicking } from "./playback.ts";
 import { choosePreset, lastTile, presetOptions, PresetPanel } from "./presets.tsx";
 import {
   backend,
@@ -83,6 +85,11 @@ function setEffect<Name extends EffectName>(name: Name, value: Options[Name]): v
 /** On a phone, all options but the styles are in a sheet. */
 export const sheetOpen = signal(false);
 
+function openPanel(kind: "faces" | "objects"): void {
+  sheetOpen.value = false;
+  startPicking(kind);
+}
+
 export function Sidebar() {
   const Slot = backend.slots?.options,
     of = source.value,
@@ -102,21 +109,24 @@ export function Sidebar() {
     () => void (hadFocus && box.current!.querySelector<HTMLElement>(".round-trip button, #keyframe-tile")?.focus()),
     [trip.value.open],
   );
+  const lastPanel = useRef(picking.value);
   useLayoutEffect(() => {
+    const panel = (lastPanel.current = picking.value ?? lastPanel.current),
+      hasLostFocus = panel && document.activeElement === document.body;
     // each layout shows only one of these, and the others can't take the focus
-    if (hadFocus)
-      box.current!.querySelectorAll<HTMLElement>("#faces-done, #faces-edit, .opener").forEach(button => button.focus());
-  }, [choosingFaces.value]);
+    if (hadFocus || hasLostFocus)
+      document.querySelectorAll<HTMLElement>(`#${panel}-done, #${panel}-edit, .opener`).forEach(one => one.focus());
+  }, [picking.value]);
   if (trip.value.open)
     return (
       <div class="options" ref={box}>
         <KeyframePanel key={of!.id} of={of!} />
       </div>
     );
-  if (choosingFaces.value)
+  if (picking.value && of)
     return (
       <div class="options" ref={box}>
-        <FacePanel />
+        {picking.value === "faces" ? <FacePanel /> : <ObjectPanel of={of} />}
       </div>
     );
   return (
@@ -313,13 +323,18 @@ function Effects() {
             {t("faces")}
           </Choice>
           {faces === "anime" && backend.faces && source.value && (
-            <Button id="faces-edit" title={t("faces_about")} onClick={() => ((sheetOpen.value = false), chooseFaces())}>
+            <Button id="faces-edit" title={t("faces_about")} onClick={() => openPanel("faces")}>
               {editedPoints.value.length ? t("faces_edited", { n: editedPoints.value.length }) : t("faces_edit")}
             </Button>
           )}
           <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>
             {t("glow")}
           </Choice>
+          {backend.objects && source.value && (
+            <Button id="objects-edit" title={t("objects_about")} onClick={() => openPanel("objects")}>
+              {objects.value.length ? t("objects_n", { n: objects.value.length }) : t("objects_edit")}
+            </Button>
+          )}
         </Group>
       )}
       {isOffered("only") && (

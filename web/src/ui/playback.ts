@@ -24,7 +24,8 @@ export const motion = signal<{ first: number; count: number } | null>(null);
 /** The playhead follows a running job, until the user moves it. */
 export const following = signal(true);
 export const zoomed = signal(false);
-export const choosingFaces = signal(false);
+/** What a click on the stage selects. Its panel takes the place of the options. */
+export const picking = signal<"faces" | "objects" | null>(null);
 export const muted = signal(true);
 /** The `image` of a keyframe that the stage shows over its frame, until the playhead moves. */
 export const inspected = signal<string | null>(null);
@@ -64,6 +65,12 @@ const subject = computed(() =>
   JSON.stringify([source.value?.id, { ...options.value, format: null, hdr: null }, compared.value?.id]),
 );
 subject.subscribe(() => batch(() => (stop(), (watched.value = null))));
+
+export function startPicking(kind: typeof picking.value): void {
+  stop();
+  zoomed.value = false;
+  picking.value = kind;
+}
 
 export function stop(): void {
   batch(() => ([motion.value, playing.value] = [null, false]));

@@ -44,10 +44,10 @@ export function WatchedResult() {
     playResult();
   }
   function undo() {
-    const { key, start, duration, mask, keep_face, character, shots, trip, painted, opened } = before!.clip;
+    const { key, start, duration, mask, keep_face, character, object, shots, trip, painted, opened } = before!.clip;
     batch(() => {
       setOptions(before!.settings);
-      updateClip(key, { start, duration, mask, keep_face, character, shots, trip, painted, opened });
+      updateClip(key, { start, duration, mask, keep_face, character, object, shots, trip, painted, opened });
       replaced.value = null;
     });
   }

@@ -5,7 +5,7 @@ import type { Options, ShotOptions, Source } from "./backend.ts";
 import { Button, Choice } from "./controls.tsx";
 import { addCuts, CHUNK_S, chunkOf, entryOf, frameAt, type Shot, shotAt } from "./cuts.ts";
 import { t, timecode } from "./i18n.ts";
-import { editedFrame, motion, movePlayhead, restingFrame, seek } from "./playback.ts";
+import { editedFrame, motion, movePlayhead, picking, restingFrame, seek } from "./playback.ts";
 import {
   backend,
   chooseShot,
@@ -52,7 +52,7 @@ export function CutSearch({ of }: { of: Source }) {
   const neededBy = (index: number) => nextChunk([shotAt(shots.value, index) ?? shot.value!], index, of);
   const edited = shotEntries.value.map(entry => frameAt(entry, of));
   const urgent =
-    editsShot.value || edited.length
+    editsShot.value || edited.length || picking.value
       ? (neededBy(chosenFrame.value ?? frame.value) ?? neededBy(frame.value))
       : undefined;
   const isIdle = !jobs.value.some(isBusy) && !motion.value;
@@ -76,16 +76,19 @@ export function CutSearch({ of }: { of: Source }) {
   return null;
 }
 
+export const toShotsOption = (entries: ShotOptions[]) =>
+  entries.length ? entries.toSorted((one, other) => one.at - other.at) : null;
+
 /** The stage returns to the chosen shot, so that the change can be seen. */
 function setEntries(entries: ShotOptions[]): void {
   movePlayhead(editedFrame.value);
-  setOptions({ shots: entries.length ? entries.toSorted((one, other) => one.at - other.at) : null });
+  setOptions({ shots: toShotsOption(entries) });
 }
 
 const otherEntries = () => shotEntries.value.filter(entry => entry !== shotEntry.value);
 
 /** The middle of a shot, unless an entry removes a cut there: a frame can have only one entry. */
-function timeForEntry({ first, end }: Shot, of: Source): number {
+export function timeForEntry({ first, end }: Shot, of: Source): number {
   const [middle, start] = [(first + end) / 2, first + 0.5].map(position => Number((position / of.rate).toFixed(4)));
   return shotEntries.value.some(entry => frameAt(entry, of) === frameAt({ at: middle }, of)) ? start : middle;
 }

@@ -7,7 +7,10 @@ import { Viewfinder } from "./camera.tsx";
 import { Button, draw, progressText } from "./controls.tsx";
 import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
-import { choosingFaces, inspected, motion, playedJob, stop, view, within, zoomed } from "./playback.ts";
+import { refined } from "./object-edits.ts";
+import { ObjectPicker } from "./object-picker.tsx";
+import { withKnownObjects } from "./object-tracking.tsx";
+import { inspected, motion, picking, playedJob, stop, view, within, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
 import { untilOptionsChange } from "./shots.tsx";
 import {
@@ -52,7 +55,7 @@ export function Stage() {
   const now = view.value,
     current = source.value;
   const aligned = trip.value.paintings.find(({ image }) => image === inspected.value)?.aligned;
-  const canChooseFaces = current && !playing.value && !zoomed.value && resolved(stageOptions.value).faces === "anime";
+  const picker = current && !playing.value && !zoomed.value && picking.value;
   const labels =
     now === "motion"
       ? [<TrackSwitch />, t("after")]
@@ -72,7 +75,10 @@ export function Stage() {
         <SourceFrame source={current!} overlay={backend.keyframes!.imageUrl(aligned ?? inspected.value!)} />
       )}
       {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
-      {choosingFaces.value && canChooseFaces && <FacePicker key={current.id} source={current} />}
+      {picker === "faces" && resolved(stageOptions.value).faces === "anime" && (
+        <FacePicker key={current!.id} source={current!} />
+      )}
+      {picker === "objects" && <ObjectPicker of={current!} />}
       {motion.value && <Motion key={motion.value.first} first={motion.value.first} source={current!} />}
     </div>
   );
@@ -136,7 +142,7 @@ function LocalCopy({ clip: { file, title, error, progress, source: opened } }: {
  */
 function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of),
-    right = stageOptions.value,
+    right = withKnownObjects(stageOptions.value),
     left = compared.value && { ...DEFAULTS, ...compared.value.options, face_recognition: inheritedRecognition.value };
   const leadIn = useSignal(1),
     error = useRef<unknown>(null);
@@ -178,6 +184,8 @@ function Still({ source: of }: { source: Source }) {
         {t("provisional")} · {percent(leadIn.value)}
       </p>
     );
+  if (right.object?.length !== stageOptions.value.object?.length && !refined.value)
+    return <p class="badge status">{t("objects_missing")}</p>;
   return rendering.value ? <p class="badge status slow">{t("stylizing")}</p> : null;
 }
 

@@ -18,11 +18,20 @@ import type {
 import { withoutPaints } from "./characters.ts";
 import { entryOf, listShots, type Shot, shotAt } from "./cuts.ts";
 import { frameFrom } from "./i18n.ts";
+import { needsCels, parseObject } from "./selections.ts";
 import { loadForTab, renameKeys, storeForTab } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
-const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null, shots: null };
+const CLIP_OPTIONS = {
+  start: null,
+  duration: null,
+  mask: null,
+  keep_face: null,
+  character: null,
+  object: null,
+  shots: null,
+};
 export const DEFAULTS: Options = {
   style: "",
   ...STYLE_OPTIONS,
@@ -182,9 +191,10 @@ export const playheadEntry = computed(() => ownOptions(shotOf(frame.value)));
 function shotOptions(entry?: ShotOptions): Options {
   const video = { ...options.value, shots: null };
   if (!entry) return video;
-  const { at, cut, ...own } = withShotFaces(entry, clip.value!, video);
+  const { at, cut, ...own } = asDrawn(entry, clip.value!, video);
   const drawsFaces = resolved({ ...video, ...own }).faces === "anime";
-  return { ...video, ...own, ...(!drawsFaces && { character: null, keep_face: null }) };
+  const object = drawableObjects([...(video.object ?? []), ...(own.object ?? [])], { ...video, ...own });
+  return { ...video, ...own, object, ...(!drawsFaces && { character: null, keep_face: null }) };
 }
 /** The options that the controls show and change. */
 export const editedOptions = computed(() => (editsShot.value ? shotOptions(shotEntry.value) : options.value));
@@ -201,6 +211,7 @@ export const previewOptions = computed<Options>(() => ({
   size: null,
   keep_face: null,
   character: null,
+  object: null,
 }));
 /** Whether faces are recognized, as the user, the server's configuration or the style says. */
 export const recognition = computed(() => resolved(options.value).face_recognition);
@@ -254,6 +265,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     painted,
     propagation: (painted && one!.painted!.propagation) ?? null,
     mask: one?.mask ?? null,
+    object: drawableObjects(one?.object, { ...shared, style }),
     start: one?.start ?? null,
     duration: one?.duration ?? null,
     inference_size: Number(shared.inference_size) || shared.inference_size,
@@ -263,7 +275,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
     ...facesOf(one, { ...shared, style }),
     ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
   };
-  wanted.shots = (!painted && one?.shots?.map(entry => withShotFaces(entry, one, { ...wanted, style }))) || null;
+  wanted.shots = (!painted && one?.shots?.map(entry => asDrawn(entry, one, { ...wanted, style }))) || null;
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
 }
 
@@ -271,6 +283,21 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
 function facesOf(one: Clip | undefined, values: Options): Pick<Options, "character" | "keep_face"> {
   const { character = null, keep_face = null } = (resolved(values).faces === "anime" && one) || {};
   return { character: drawsCels(values) ? character : withoutPaints(character), keep_face };
+}
+
+/** The objects whose actions these options can draw. */
+function drawableObjects(objects: string[] | null | undefined, values: Options): string[] | null {
+  const drawable = objects?.filter(value => drawsCels(values) || !needsCels(parseObject(value).action));
+  return drawable?.length ? drawable : null;
+}
+
+/** An entry with the faces and objects that its shot can draw. */
+function asDrawn(entry: ShotOptions, one: Clip, video: Options): ShotOptions {
+  const own = withShotFaces(entry, one, video);
+  if (!entry.object?.length) return own;
+  const { object, ...rest } = own,
+    drawable = drawableObjects(object, { ...video, ...entry });
+  return drawable ? { ...own, object: drawable } : rest;
 }
 
 /** A shot may draw faces where the rest of its video doesn't, or be unable to paint the video's characters. */

@@ -105,6 +105,7 @@ export const SHOT_OPTIONS = [
   "mask",
   "keep_face",
   "character",
+  "object",
 ] as const;
 
 /** The ends of the sliders. */

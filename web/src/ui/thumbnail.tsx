@@ -41,8 +41,10 @@ export function inBackground(
     .catch(() => {}));
 }
 
+type Portrait = Pick<Face, "x" | "y" | "radius_y" | "at">;
+
 /** A square around a face, within the image, which is closed. */
-async function cropFace(image: ImageBitmap, { x, y, radius_y }: Face): Promise<ImageBitmap> {
+async function cropFace(image: ImageBitmap, { x, y, radius_y }: Portrait): Promise<ImageBitmap> {
   const { width, height } = image;
   const side = Math.ceil(Math.min(PORTRAIT_RADII * radius_y * height, width, height));
   const start = (centre: number, length: number) => Math.max(0, Math.min(centre * length - side / 2, length - side));
@@ -61,8 +63,8 @@ export function Thumbnail({
   options?: Options | null;
   of?: Source;
   frame?: number;
-  /** Shows only this face, in its own frame. */
-  face?: Face;
+  /** Shows only this face or object, in its own frame. */
+  face?: Portrait;
   label?: string;
   /** Counts the thumbnails that wait for their first image. */
   counter?: Signal<number>;

@@ -7,6 +7,7 @@ import { entryOf, type Shot } from "./cuts.ts";
 import { frameFrom, type Key, parseTime, t, timecode } from "./i18n.ts";
 import { frameOf } from "./keyframe-edits.ts";
 import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
+import { ObjectSpans } from "./object-tracking.tsx";
 import { canPlay, motion, movePlayhead, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
 import { repairAt } from "./single-frame.tsx";
 import {
@@ -173,6 +174,7 @@ export function Timeline({ of }: { of: Source }) {
             style={`left:${position(motion.value.first, of)};width:${position(motion.value.count, of)}`}
           />
         )}
+        <ObjectSpans of={of} />
         {editsShot.value && !isFindingShot.value && <i class="chosen-shot" style={span(shot.value!, of)} />}
         <input
           type="range"

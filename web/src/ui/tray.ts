@@ -25,6 +25,7 @@ type StoredClip = {
   mask?: string | null;
   keep_face?: string[] | null;
   character?: string[] | null;
+  object?: string[] | null;
   shots?: ShotOptions[] | null;
   part?: Partial<Trim>;
   own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">;
@@ -50,7 +51,16 @@ const isKept = (id: string) =>
   );
 
 function editsOf(stored: StoredClip) {
-  const { ticked = true, mask = null, keep_face = null, character = null, shots = null, part, own } = stored,
+  const {
+      ticked = true,
+      mask = null,
+      keep_face = null,
+      character = null,
+      object = null,
+      shots = null,
+      part,
+      own,
+    } = stored,
     { painted: images = [], taken: active = false, ...rest } = own ?? {};
   const trip: RoundTrip = { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)), ...stored.trip };
   return {
@@ -58,6 +68,7 @@ function editsOf(stored: StoredClip) {
     mask,
     keep_face,
     character,
+    object,
     shots,
     ...part,
     trip,
@@ -108,7 +119,7 @@ async function restoreClip(stored: StoredClip): Promise<Clip | undefined> {
 }
 
 function storeClip(one: Clip): StoredClip {
-  const { title, selected, mask, keep_face, character, shots, start, duration, painted, trip } = one;
+  const { title, selected, mask, keep_face, character, object, shots, start, duration, painted, trip } = one;
   return {
     name: sourceIdOf(one)!,
     title,
@@ -116,6 +127,7 @@ function storeClip(one: Clip): StoredClip {
     mask,
     keep_face,
     character,
+    object,
     shots,
     part: { start, duration },
     own: painted && toStored(painted),

@@ -1,0 +1,131 @@
+/** The objects of the clip in view, which its options and those of its shots hold, and the changes to them. */
+import { batch, computed, signal } from "@preact/signals";
+import type { ShotOptions } from "./backend.ts";
+import { entryOf, type Shot, shotAt } from "./cuts.ts";
+import { positionOf } from "./i18n.ts";
+import { movePlayhead, picking } from "./playback.ts";
+import { formatObject, formatSelection, type Mark, parseObject, type Selection, type Thing } from "./selections.ts";
+import { timeForEntry, toShotsOption } from "./shots.tsx";
+import { clip, editsShot, frame, setOptions, shotEntries, shots, source, takesShots, timeOf } from "./state.ts";
+
+/** `id` is the text of its selection. With `inShot`, it applies only to the shot in which it was selected. */
+export type Listed = Thing & { id: string; inShot: boolean };
+export type Tool = "add" | "subtract" | "box";
+
+/** Fractions of the frame within which a click replaces an earlier one, as the second of a double click does. */
+const SAME_POINT = 0.01;
+
+const list = (values: string[] | null | undefined, inShot: boolean): Listed[] =>
+  (values ?? []).map(value => parseObject(value)).map(one => ({ ...one, id: formatSelection(one.selection), inShot }));
+
+/** In the order of their frames and places, which no choice of the panel changes. */
+export const objects = computed(() =>
+  [
+    ...list(source.value && clip.value!.object, false),
+    ...shotEntries.value.flatMap(one => list(one.object, true)),
+  ].sort(({ selection: one }, { selection: other }) => one.at - other.at || one.marks[0].x - other.marks[0].x),
+);
+const selectedId = signal<string | null>(null);
+/** The object that the panel edits. */
+export const selected = computed(() => objects.value.find(({ id }) => id === selectedId.value));
+/** The object that a click refines: the selected one, while its frame is in view. Elsewhere, a click begins a new one. */
+export const refined = computed(() =>
+  selected.value && frameOf(selected.value) === frame.value ? selected.value : undefined,
+);
+export const tool = signal<Tool>("add");
+/** The earlier selections of the selected object, the latest last. */
+export const past = signal<Selection[]>([]);
+
+source.subscribe(() => picking.peek() === "objects" && (picking.value = null));
+
+export const frameOf = ({ selection }: Thing) => Math.floor(positionOf(selection.at, source.value!.rate));
+
+/** The shot in which an object was selected, as soon as its cuts are known. */
+export function shotOf(one: Thing) {
+  const shot = takesShots.value ? shotAt(shots.value, frameOf(one)) : undefined;
+  return shot?.unsearched.length === 0 ? shot : undefined;
+}
+
+export function select(one?: Listed): void {
+  batch(() => {
+    [selectedId.value, tool.value, past.value] = [one?.id ?? null, "add", []];
+    if (one) movePlayhead(frameOf(one));
+  });
+}
+
+/** The values of an option, with `next` in place of those that have one of these selections. */
+function replace(values: string[] | null | undefined, ids: (string | undefined)[], next?: Thing): string[] | null {
+  const isReplaced = list(values, false).map(({ id }) => ids.includes(id)),
+    others = (values ?? []).filter((_, index) => !isReplaced[index]);
+  const index = isReplaced.includes(true) ? isReplaced.indexOf(true) : others.length, // a later object covers an earlier one
+    all = next ? others.toSpliced(index, 0, formatObject(next)) : others;
+  return all.length ? all : null;
+}
+
+/** The entries of the shots without these selections, and with `next` in that of `shot`. An emptied entry is dropped. */
+function replaceInShots(ids: (string | undefined)[], shot?: Shot, next?: Thing): ShotOptions[] {
+  const target = shot && (entryOf(shot, shotEntries.value, source.value!) ?? { at: timeForEntry(shot, source.value!) }),
+    entries = new Set<ShotOptions>([...shotEntries.value, ...(target ? [target] : [])]);
+  return [...entries].flatMap(entry => {
+    const { object: before, ...rest } = entry,
+      object = replace(before, ids, entry === target ? next : undefined);
+    if (object) return { ...entry, object };
+    if (!before?.length) return entry;
+    return Object.keys(rest).length > 1 ? rest : [];
+  });
+}
+
+/** Replaces an object, adds one if there is no `old` one, or removes it if there is no `next` one. */
+function store(old: Listed | undefined, next?: Omit<Listed, "id">): void {
+  const id = next && formatSelection(next.selection),
+    ids = [old?.id, id],
+    shot = next?.inShot ? shotOf(next) : undefined;
+  batch(() => {
+    setOptions({
+      object: replace(clip.value!.object, ids, shot ? undefined : next),
+      ...(takesShots.value && { shots: toShotsOption(replaceInShots(ids, shot, next)) }),
+    });
+    selectedId.value = id ?? null;
+  });
+}
+
+/** Changes the selected object. */
+export const change = (changes: Partial<Listed>) => store(selected.value, { ...selected.value!, ...changes });
+
+/** Changes its selection, which can be undone. The stage returns to its frame, where the change can be seen. */
+export function changeSelection(changes: Partial<Selection>): void {
+  const { selection } = selected.value!;
+  batch(() => {
+    past.value = [...past.value, selection];
+    movePlayhead(frameOf(selected.value!));
+    change({ selection: { ...selection, ...changes } });
+  });
+}
+
+export function undo(): void {
+  batch(() => {
+    movePlayhead(frameOf(selected.value!));
+    change({ selection: past.value.at(-1)! });
+    past.value = past.value.slice(0, -1);
+  });
+}
+
+export function remove(): void {
+  batch(() => (store(selected.value), select()));
+}
+
+/** Refines the selection in view, or begins a new one. A selection has one box at most, and must add something. */
+export function addMark(mark: Mark): void {
+  const isReplaced = (old: Mark) =>
+    old.kind === "box" || mark.kind === "box"
+      ? old.kind === mark.kind
+      : Math.hypot(old.x - mark.x, old.y - mark.y) < SAME_POINT;
+  const marks = [...(refined.value?.selection.marks ?? []).filter(old => !isReplaced(old)), mark];
+  if (marks.every(({ kind }) => kind === "subtract")) return;
+  if (refined.value) return changeSelection({ marks });
+  const selection = { at: timeOf(frame.value, source.value!), marks, extent: "auto" } as const;
+  batch(() => {
+    select();
+    store(undefined, { selection, action: "keep", inShot: editsShot.value });
+  });
+}
