@@ -32,7 +32,9 @@ def with_files(entries: Entries, files: Mapping[str, Path]) -> list[dict[str, An
     """The entries with `files` in place of the uploads, and with the full path of a configured style file."""
     resolved = []
     for index, entry in enumerate(entries):
-        values = {name: files.get(upload_key(index, name), value) for name, value in entry.items()}
+        values: dict[str, Any] = {
+            name: files.get(upload_key(index, name), value) for name, value in entry.items()
+        }
         if painted := entry.get("painted"):
             images = (files.get(upload_key(index, f"painted.{number}")) for number in range(len(painted)))
             values["painted"] = [_with_file(*pair) for pair in zip(painted, images, strict=True)]
