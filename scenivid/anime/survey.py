@@ -105,8 +105,8 @@ class Survey:
     """By the index of each person whose look changes, and by the traits that do."""
     names: tuple[str, ...] = ()
     """Their `Character.name`, if several videos share one cast. Those that `include` has added have none."""
-    scenes: tuple[tuple[float, Plane], ...] = ()
-    """The presentation time and the `SceneMap.classes` of each surveyed frame with people, for the render."""
+    scenes: tuple[tuple[float, Plane, Plane | None], ...] = ()
+    """For the render: the time, `SceneMap.classes` and `observed_sky` of each surveyed frame with people."""
 
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:

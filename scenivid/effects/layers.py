@@ -40,7 +40,7 @@ class LayerContext:
     later_frames: LaterFrames | None = None
     """As `later` in `Sky`."""
     scene_model: SceneModel | None = None
-    """As `model` in `Pets`."""
+    """As `model` in `Sky` and `Pets`."""
 
 
 def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list[Layer]:
@@ -61,18 +61,19 @@ def create_sky(
     is_eager: bool,
     first: SkyState | None = None,
     later: LaterFrames | None = None,
+    model: SceneModel | None = None,
 ) -> Sky:
     """Create a `Sky` with the built-in segmenter."""
     from scenivid.effects.sky.layer import Sky
 
-    return Sky(sky, sky_segmenter(), seed, drift, is_eager, first, later)
+    return Sky(sky, sky_segmenter(), seed, drift, is_eager, first, later, model)
 
 
-def sky_layer(effects: Effects, later: LaterFrames | None) -> Sky | None:
+def sky_layer(effects: Effects, later: LaterFrames | None, model: SceneModel | None) -> Sky | None:
     """The sky layer alone, if the run has one."""
     if effects.sky is None:
         return None
-    return create_sky(effects.sky, effects.sky_seed, effects.sky_drift, effects.sky_eager, later=later)
+    return create_sky(effects.sky, effects.sky_seed, effects.sky_drift, effects.sky_eager, None, later, model)
 
 
 def face_models(

@@ -51,7 +51,7 @@ EFFECTS = (
     Effect(
         "sky",
         "layers:create_sky",
-        arguments=("sky_seed", "sky_drift", "sky_eager", "first_sky", "later_frames"),
+        arguments=("sky_seed", "sky_drift", "sky_eager", "first_sky", "later_frames", "scene_model"),
         follows_motion=True,
     ),
     Effect("faces", "people.layer:Faces", arguments=("line_width", "face_models_note"), follows_motion=True),

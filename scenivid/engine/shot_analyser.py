@@ -12,7 +12,7 @@ from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.shots.cuts import SourceCuts
-from scenivid.engine.stage_list import analysis_stages, persons_stage
+from scenivid.engine.stage_list import analysis_stages, host_scene, persons_stage
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip
@@ -39,7 +39,8 @@ class ShotAnalyser:
         self._survey = request.shot.survey
         self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
-        self._sky = sky_layer(settings.effects, read_later_frames(request))
+        scene_model = host_scene(request, plan, models) if models and plan.layered else None
+        self._sky = sky_layer(settings.effects, read_later_frames(request), scene_model)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
         self._skips_effects = plan.schedule.kind != "interpolation"
         self._pixel_aspect = request.pixel_aspect
@@ -59,6 +60,7 @@ class ShotAnalyser:
                 bars=frame.bars,
                 motion=None if frame.cut else frame.tracking_motion,
                 pixel_aspect=self._pixel_aspect,
+                matte=frame.mattes[0] if frame.mattes else None,
                 handover=frame.handover,
                 overlays=frame.own_overlays.opacity if frame.own_overlays else None,
             )

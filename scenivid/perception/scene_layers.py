@@ -2,7 +2,7 @@
 
 The encoder is DINOv2's vision transformer (Oquab et al. 2023), frozen and without its last two blocks. The
 decoder mixes the features of three of its blocks over neighbouring patches, and predicts 2×2 cells for each
-patch. A second, narrower decoder finds the eyes and noses of pets. Widths are those of the weights.
+patch. Two narrower decoders find the eyes and noses of pets, and the sky. Widths are those of the weights.
 """
 
 from __future__ import annotations
@@ -24,7 +24,8 @@ EPSILON = 1e-6
 MIXERS = ("mix1", "mix2")
 """A decoder's residual blocks."""
 PET_PREFIX = "pets_"
-"""Begins the names of the second decoder's layers."""
+SKY_PREFIX = "sky_"
+"""They begin the names of the narrower decoders' layers."""
 
 
 class DecoderOperations(SegmenterOperations, Protocol):
@@ -69,11 +70,11 @@ class SceneOperations(DecoderOperations, Protocol):
 
 
 def classify(op: SceneOperations, rgb: Any) -> Any:
-    """Map sRGB in 0..1, [1, 3, H, W], to K classes and then 2 features of pets, [1, K + 2, H/7, W/7]."""
+    """Map sRGB in 0..1, [1, 3, H, W], to K classes, 2 maps of pets and 2 of the sky, [1, K + 4, H/7, W/7]."""
     features = encode(op, rgb)
     classes = op.softmax(decode(op, features))
-    pets = op.sigmoid(decode(op, features, PET_PREFIX))
-    return op.concatenate([classes, pets])
+    pets, sky = (op.sigmoid(decode(op, features, prefix)) for prefix in (PET_PREFIX, SKY_PREFIX))
+    return op.concatenate([classes, pets, sky])
 
 
 def encode(op: SceneOperations, rgb: Any) -> Any:

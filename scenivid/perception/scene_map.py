@@ -19,7 +19,7 @@ from scenivid.imaging.ramps import ramp
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize_linear
 from scenivid.perception import people_parser as parser
-from scenivid.perception.scene_model import PARSER_CLASSES, SceneClass, SceneModel, network_size
+from scenivid.perception.scene_model import PARSER_CLASSES, SKY_MAPS, SceneClass, SceneModel, network_size
 from scenivid.pixels import Clip, StoredClip
 
 _STEP = 2
@@ -57,13 +57,16 @@ class SceneMap:
     """The probability of each `SceneClass`, [6, h, w]."""
     trust: Plane
     """How far that holds for this frame, [h, w]. At 0, the parser decides alone."""
+    observed_sky: Plane | None = None
+    """`SKY_MAPS` at the model's own resolution, if it saw this very frame. The sky layer carries them on."""
 
     @classmethod
     def observe(cls, model: SceneModel, source: Clip | StoredClip, matte_size: tuple[int, int]) -> SceneMap:
         """Run the model on a whole frame."""
-        classes = model(cv.merge(list(read_rgb(source, network_size(*matte_size)))))[: len(SceneClass)]
+        maps = model(cv.merge(list(read_rgb(source, network_size(*matte_size)))))
         size = map_size(matte_size)
-        return cls(np.array([resize_linear(one, size) for one in classes]), np.ones(size, np.float32))
+        classes = np.array([resize_linear(one, size) for one in maps[: len(SceneClass)]])
+        return cls(classes, np.ones(size, np.float32), maps[SKY_MAPS])
 
     @cached_property
     def denied(self) -> Plane:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 WEIGHTS = Path(__file__).parents[1] / "weights" / "scene_model.safetensors"
 PET_WEIGHTS = WEIGHTS.with_name("pet_features.safetensors")
+SKY_WEIGHTS = WEIGHTS.with_name("sky_decoder.safetensors")
 _PATCHES = 32 * 18
 """Number of patches in which the model sees a whole frame. Its time is about proportional to this."""
 
@@ -60,10 +61,13 @@ PARSER_CLASSES = {
 PET_EYE = len(SceneClass)
 PET_NOSE = PET_EYE + 1
 """The channels after the classes: the share of each cell that a pet's open eye, or its nose, covers."""
+SKY_MAPS = slice(PET_NOSE + 1, PET_NOSE + 3)
+"""The last two channels: the probability that a cell shows some sky, and that something stands in that sky,
+such as a rainbow, smoke, fireworks or a kite."""
 
 SceneModel = Callable[[Image], Image]
-"""From sRGB in 0..1, [h, w, 3] with multiples of `PATCH`, to [8, h/7, w/7]: the probabilities of the six
-classes, `PET_EYE` and `PET_NOSE`."""
+"""From sRGB in 0..1, [h, w, 3] with multiples of `PATCH`, to [10, h/7, w/7]: the probabilities of the six
+classes, `PET_EYE`, `PET_NOSE` and `SKY_MAPS`."""
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:
@@ -84,11 +88,12 @@ def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WE
     """
 
     def build() -> Any:
-        arrays = read_encoder(encoder, is_quantized=True) | read_weights(PET_WEIGHTS) | read_weights(decoder)
+        arrays = read_encoder(encoder, is_quantized=True) | _read_narrow_decoders() | read_weights(decoder)
         return build_graph(classify, arrays)
 
     modules = scene_encoder, scene_graph, scene_layers, segmenter
-    files = [decoder, PET_WEIGHTS, Path(__file__), *(Path(str(module.__file__)) for module in modules)]
+    sources = [Path(__file__), *(Path(str(module.__file__)) for module in modules)]
+    files = [decoder, PET_WEIGHTS, SKY_WEIGHTS, *sources]
     return SceneRequest(compile_cached(build, compiler_settings(allow_bf16), files, file_stamp(encoder)))
 
 
@@ -98,9 +103,13 @@ def cuda_scene_model(
     """The same model on a GPU."""
     from scenivid.perception.scene_tensors import CudaScene
 
-    return CudaScene({**encoder, **read_weights(PET_WEIGHTS)}, decoder, device)
+    return CudaScene({**encoder, **_read_narrow_decoders()}, decoder, device)
 
 
 def from_parser(parts: Image) -> Image:
     """Sum the people parser's probabilities, [K, h, w], to those of these classes, [6, h, w]."""
     return np.stack([parts[PARSER_CLASSES[one]].sum(0) for one in SceneClass])
+
+
+def _read_narrow_decoders() -> dict[str, Image]:
+    return read_weights(PET_WEIGHTS) | read_weights(SKY_WEIGHTS)

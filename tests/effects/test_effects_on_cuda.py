@@ -13,6 +13,7 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.engine.memory_budget import _EFFECTS
 from scenivid.imaging.canvas import Canvas
+from scenivid.perception.scene_model import SKY_MAPS
 from scenivid.perception.sky import SkyDetection
 from scenivid.pixels import Clip
 from scenivid.stages.composite.tensors import download_clip, upload_canvas
@@ -55,6 +56,16 @@ def with_lake():
     return np.vstack([CLEAR[:130], 0.6 * CLEAR[:50]])
 
 
+def with_smoke():
+    return cv2.GaussianBlur(cv2.circle(CLEAR.copy(), (160, 45), 18, (0.3, 0.3, 0.3), cv2.FILLED), (0, 0), 4)
+
+
+def finds_smoke(rgb):
+    maps = np.ones((SKY_MAPS.stop, 36, 64), np.float32)
+    maps[-1] = cv2.circle(np.zeros((36, 64), np.float32), (32, 9), 5, 1, cv2.FILLED)
+    return maps
+
+
 def image_sky(folder):
     cv2.imwrite(str(folder / "sky.png"), as_bytes(landscape(200, 400, seed=2)))
     return Sky(folder / "sky.png", by_colour)
@@ -67,10 +78,11 @@ def image_sky(folder):
         (with_moon, lambda _: Sky("night", above_hills)),
         (with_sun, lambda _: Sky("auto", above_hills, is_eager=True)),
         (with_lake, lambda _: Sky("dusk", above_lake, variation=3)),
+        (with_smoke, lambda _: Sky("dusk", above_hills, model=finds_smoke)),
         (CLEAR.copy, image_sky),
         (with_moon, lambda _: Glow(1.0)),
     ],
-    ids=["title", "moon", "sun", "lake", "image", "glow"],
+    ids=["title", "moon", "sun", "lake", "smoke", "image", "glow"],
 )
 def test_a_layer_draws_on_the_device_as_on_the_host(footage, create, monkeypatch, tmp_path):
     frame = as_clip(footage())

@@ -57,3 +57,21 @@ def test_a_held_sky_does_not_creep_into_something_of_its_colour():
     for _ in range(80):
         presence = observe(presence, scene, lambda _: SkyDetection(0.5 * found.sky, False), 1 / 24)
     assert presence.opacity == 1 and presence.shown[66:, 166:218].max() < 0.1
+
+
+@pytest.mark.parametrize(
+    ("tint", "returns"), [(1.0, True), ((0.5, 0.7, 1.0), False)], ids=["sky", "blue wall"]
+)
+def test_a_sky_that_has_left_the_frame_is_shown_as_it_returns(tint, returns):
+    world = landscape(300, 192, skyline=0.15)
+    later = world * np.float32(tint)
+    is_sky = np.float32(world[..., 2] > 0.8)
+    presence, previous = None, 0
+    for number, top in enumerate([*range(0, 100, 10), *range(100, 10, -3)]):
+        window = np.s_[top : top + 108]
+        rgb, found = (later if number > 9 else world)[window], SkyDetection(is_sky[window], number == 0)
+        flow = np.full((108, 192, 2), (0, top - previous), np.float32)
+        scene = Scene(canvas(rgb), canvas(rgb), motion=PlaneMotion(flow, np.ones((108, 192), np.float32)))
+        presence, previous = observe(presence, scene, lambda _, found=found: found, 1 / 24), top
+        if number > 9 and is_sky[window].mean() > 0.05:
+            assert (presence.opacity * presence.shown[found.sky > 0].mean() > 0.8) == returns

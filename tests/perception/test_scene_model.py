@@ -15,8 +15,9 @@ from scenivid.perception.scene_encoder import load_encoder
 from scenivid.perception.scene_layers import HEAD_WIDTH, PATCH, TAPS, classify, encode
 from scenivid.perception.scene_model import (
     PARSER_CLASSES,
-    PET_NOSE,
     PET_WEIGHTS,
+    SKY_MAPS,
+    SKY_WEIGHTS,
     WEIGHTS,
     SceneClass,
     cuda_scene_model,
@@ -69,8 +70,8 @@ def encoder(published, tmp_path_factory):
 @pytest.fixture(scope="module")
 def decoder(tmp_path_factory):
     """The built-in decoders, with only as many inputs as the narrow encoder has outputs."""
-    arrays = read_weights(WEIGHTS) | read_weights(PET_WEIGHTS)
-    for name in "reduce.weight", "pets_reduce.weight":
+    arrays = read_weights(WEIGHTS) | read_weights(PET_WEIGHTS) | read_weights(SKY_WEIGHTS)
+    for name in "reduce.weight", "pets_reduce.weight", "sky_reduce.weight":
         arrays[name] = arrays[name][:, : len(TAPS) * WIDTH].copy()
     path = tmp_path_factory.mktemp("decoder") / "decoder.safetensors"
     save_file(arrays, path)
@@ -89,7 +90,7 @@ def image(rows, columns):
 @pytest.mark.parametrize(("rows", "columns"), [(1, 1), (7, 4), (2, 9)])
 def test_each_cell_gets_a_probability_of_each_class(model, rows, columns):
     maps = model(image(rows, columns))
-    assert maps.shape == (PET_NOSE + 1, 2 * rows, 2 * columns)
+    assert maps.shape == (SKY_MAPS.stop, 2 * rows, 2 * columns)
     assert maps.dtype == np.float32
     assert 0 <= maps.min() <= maps.max() <= 1
     np.testing.assert_allclose(maps[: len(SceneClass)].sum(0), 1, atol=1e-5)
@@ -128,6 +129,7 @@ def test_the_encoder_is_read_again_only_after_it_has_changed(published, decoder,
 def test_the_built_in_decoders_take_the_features_of_dinov2_small():
     assert read_weights(WEIGHTS)["reduce.weight"].shape[1] == len(TAPS) * 384
     assert read_weights(PET_WEIGHTS)["pets_reduce.weight"].shape[1] == len(TAPS) * 384
+    assert read_weights(SKY_WEIGHTS)["sky_reduce.weight"].shape[1] == len(TAPS) * 384
 
 
 @pytest.mark.parametrize(

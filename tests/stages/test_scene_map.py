@@ -159,7 +159,7 @@ def survey(*shapes):
 
 @pytest.mark.parametrize(("surveyed", "calls"), [(7, [0, 19]), (17, [0, 29]), (25, [0, 12])])
 def test_a_surveyed_frame_saves_a_run_of_the_model(surveyed, calls):
-    shot = Shot(surveyed=[(surveyed / RATE_HZ, survey(*person()))]).film(*person(), frames=RATE_HZ + 2)
+    shot = Shot(surveyed=[(surveyed / RATE_HZ, survey(*person()), None)]).film(*person(), frames=RATE_HZ + 2)
     np.testing.assert_allclose(shot.calls, calls, atol=1)
 
 
@@ -168,10 +168,18 @@ def test_the_surveyed_map_of_an_inbetween_is_moved_onto_the_next_drawing():
         return np.s_[120:260, 280 - shift : 420 - shift], SHIRT, CLOTHES, HELD
 
     pan = PlaneMotion(np.full((*SIZE, 2), (32, 0), np.float32), STILL.confidence)
-    shot = Shot(surveyed=[(0.5 / RATE_HZ, survey(moved(16)))]).film((*moved(0)[:3], CLOTHES))
+    shot = Shot(surveyed=[(0.5 / RATE_HZ, survey(moved(16)), None)]).film((*moved(0)[:3], CLOTHES))
     held = shot.film(moved(32), motion=pan).matte.scene.classes[HELD]
     columns = np.flatnonzero(held[MIDDLE[0] // 4] > 0.5)
     assert shot.calls == [0] and abs(4 * columns.mean() - (MIDDLE[1] - 32)) < 6
+
+
+def test_the_sky_of_a_surveyed_map_is_handed_on_in_its_frame_alone():
+    sky = np.full((2, 36, 64), 0.75, np.float32)
+    shot = Shot(surveyed=[(2 / RATE_HZ, survey(*person()), sky)]).film(*person())
+    before, surveyed, after = (shot.film(*person()).matte.scene.observed_sky for _ in range(3))
+    assert before is None and after is None
+    np.testing.assert_allclose(surveyed, sky)
 
 
 def test_footage_without_a_subject_never_runs_the_model():

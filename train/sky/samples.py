@@ -44,14 +44,16 @@ class Sampler:
         ]
         self._skyless = [photo.rgba for photo in photos if photo.sky_share <= 0.003]
         self._everyday = [photo.rgba for photo in photos if photo.name.startswith(EVERYDAY)] or self._skyless
-        self._plain = sorted(map(_plainest, self._skyless), key=_busyness)[: len(self._skyless) // 2 + 1]
+        self._plain = sorted(map(find_plainest, self._skyless), key=measure_busyness)[
+            : len(self._skyless) // 2 + 1
+        ]
         self._rooms = [
             photo.rgba
             for photo in photos
             if photo.sky_share == 0 and photo.name.startswith(("pmndrs", "blender", "scratch-Indoors"))
         ] or self._skyless
-        self._skies = [band for rgba in self._outdoors if len(band := _band(rgba, sky=True)) >= 70]
-        bands = [band for rgba in self._outdoors if len(band := _band(rgba, sky=False)) >= 100]
+        self._skies = [band for rgba in self._outdoors if len(band := find_band(rgba, sky=True)) >= 70]
+        bands = [band for rgba in self._outdoors if len(band := find_band(rgba, sky=False)) >= 100]
         self._grounds = [band for band in bands if band[..., 3].min() == GROUND]
         self._waters = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == WATER) > 0.05]
         self._dry = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == GROUND) > 0.2]
@@ -62,16 +64,16 @@ class Sampler:
         by_contrast = sorted(self._skies, key=lambda sky: cv2.Laplacian(sky[::4, ::4, 1], cv2.CV_32F).std())
         self._cloudy = by_contrast[-len(by_contrast) // 4 :]
         wide = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] < 128) > 0.4]
-        self._dramatic = sorted(wide, key=_cloudiness)[-len(wide) // 3 :]
+        self._dramatic = sorted(wide, key=measure_cloudiness)[-len(wide) // 3 :]
         kinds = "busts", "heads", "figures", "outdoor", "indoor", "skylines"
         self._cutouts = {kind: read_cutouts(cutouts / kind) for kind in kinds}
         rng = np.random.default_rng(0)
-        green = sorted(self._grounds + self._skyless, key=_greenness)[-_TREES:]
+        green = sorted(self._grounds + self._skyless, key=measure_greenness)[-_TREES:]
         self._nature = green + [
             photo.rgba for photo in photos if _NATURE.search(photo.name) and not photo.sky_share
         ]
         self._trees = [
-            drawing.tree(rng, _pick(rng, green)[..., :3] if index % 3 else None) for index in range(_TREES)
+            drawing.tree(rng, pick(rng, green)[..., :3] if index % 3 else None) for index in range(_TREES)
         ]
 
     def __call__(self, rng: Generator, size: Size) -> np.ndarray:
@@ -100,18 +102,18 @@ class Sampler:
         return rgba
 
     def _portrait(self, rng: Generator, size: Size) -> np.ndarray:
-        return _crop(rng, _pick(rng, self._people), size)
+        return random_crop(rng, pick(rng, self._people), size)
 
     def _snapshot(self, rng: Generator, size: Size) -> np.ndarray:
-        rgba = _crop(rng, _pick(rng, self._everyday), size)
-        return _over(rgba, self._person(rng, size)) if rng.random() < 0.2 else rgba
+        rgba = random_crop(rng, pick(rng, self._everyday), size)
+        return over(rgba, self._person(rng, size)) if rng.random() < 0.2 else rgba
 
     def _studio(self, rng: Generator, size: Size) -> np.ndarray:
         """People before a large backdrop: a drawn one, or the plainest part of a photograph without sky."""
         if rng.random() < 0.5:
-            rgba = _crop(rng, _pick(rng, self._plain), size)
+            rgba = random_crop(rng, pick(rng, self._plain), size)
         else:
-            photo = _crop(rng, _pick(rng, self._skyless), size)
+            photo = random_crop(rng, pick(rng, self._skyless), size)
             rgba = cv2.cvtColor(drawing.backdrop(rng, size, photo), cv2.COLOR_RGB2RGBA)
         return self._with_people(rng, rgba)
 
@@ -121,56 +123,56 @@ class Sampler:
         rgba, top = self._sky(rng, size), int(height * rng.uniform(0.1, 0.45))
         rgba = cv2.blur(rgba, (int(rng.choice([1, 41])),) * 2)  # haze hides the clouds too
         near = np.zeros_like(rgba)
-        near[top:] = cv2.resize(_pick(rng, self._dry), (width, height - top), interpolation=cv2.INTER_AREA)
+        near[top:] = cv2.resize(pick(rng, self._dry), (width, height - top), interpolation=cv2.INTER_AREA)
         horizon = int(np.sum(np.mean(near[..., 3] < 128, axis=1) > 0.5))
         if rng.random() < 0.45:
             far = drawing.towers(rng, size, horizon)
         else:
-            far = cv2.resize(_pick(rng, self._dry), size[::-1], interpolation=cv2.INTER_AREA)
+            far = cv2.resize(pick(rng, self._dry), size[::-1], interpolation=cv2.INTER_AREA)
             lift = np.sum(np.mean(far[..., 3] < 128, axis=1) > 0.5) - horizon * rng.uniform(0.6, 0.95)
             far = far[(np.arange(height) + int(lift)).clip(0, height - 1)]
         air = cv2.multiply(cv2.blur(rgba, (61, 61)), (*rng.uniform(0.93, 1) ** np.array([2, 1.3, 0.5]), 1))
         clarity = rng.uniform(0.35, 0.8) ** 2
         far[..., :3] = cv2.addWeighted(far, clarity, air, 1 - clarity, 0)[..., :3]
-        rgba = _over(_over(rgba, far), near)
+        rgba = over(over(rgba, far), near)
         if rng.random() < 0.5:
             return rgba
-        return _over(cv2.GaussianBlur(rgba, (0, 0), rng.uniform(0.3, 2.5)), self._person(rng, size))
+        return over(cv2.GaussianBlur(rgba, (0, 0), rng.uniform(0.3, 2.5)), self._person(rng, size))
 
     def _open_water(self, rng: Generator, size: Size) -> np.ndarray:
         """Water up to the top edge, behind something. Without a horizon, it resembles a sky."""
-        front = _crop(rng, _pick(rng, self._grounds), size)
+        front = random_crop(rng, pick(rng, self._grounds), size)
         front[..., 3] = drawing.outline(rng, size) * (rng.random() < 0.4)
-        rgba = _over(_crop(rng, _pick(rng, self._open_waters), size), front)
+        rgba = over(random_crop(rng, pick(rng, self._open_waters), size), front)
         if rng.random() < 0.4:  # glare and spray
             rgba[..., :3] = 255 - (255 - rgba[..., :3]) * np.float32(rng.uniform(0.4, 0.9))
-        return self._populated(rng, rgba) if rng.random() < 0.4 else _over(rgba, self._person(rng, size))
+        return self._populated(rng, rgba) if rng.random() < 0.4 else over(rgba, self._person(rng, size))
 
     def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
-        rgba = _crop(rng, _pick(rng, self._outdoors), size)
+        rgba = random_crop(rng, pick(rng, self._outdoors), size)
         if rng.random() < 0.3:
             land, rgba = rgba, self._sky(rng, size)
             land[..., 3] = cv2.erode(land[..., 3], np.ones((2, 2), np.uint8))  # hides the old sky's fringe
             if rgba[..., 0].mean() > rgba[..., 2].mean() + 20:
                 land = cv2.multiply(land, (*[rng.uniform(0.15, 0.8)] * 3, 1))
-            rgba = _over(rgba, land)
+            rgba = over(rgba, land)
         if rng.random() < 0.12:
-            above = _crop(rng, _pick(rng, self._rooms if rng.random() < 0.5 else self._grounds), size)
+            above = random_crop(rng, pick(rng, self._rooms if rng.random() < 0.5 else self._grounds), size)
             if rng.random() < 0.3:
                 above[..., :3] = drawing.wall(rng, size)
             above[..., 3] = drawing.overhang(rng, size)
-            rgba = _over(rgba, cv2.multiply(above, (*[rng.uniform(0.25, 1)] * 3, 1)))
+            rgba = over(rgba, cv2.multiply(above, (*[rng.uniform(0.25, 1)] * 3, 1)))
         return self._populated(rng, rgba) if rng.random() < 0.45 else rgba
 
     def _water(self, rng: Generator, size: Size) -> np.ndarray:
         """Photographed water, or a drawn reflection below a landscape. Ground in its place is the control."""
         height, width = size
         if rng.random() < 0.5:
-            rgba = _crop(rng, _pick(rng, self._waters), size)
+            rgba = random_crop(rng, pick(rng, self._waters), size)
         else:
-            rgba, shore = _crop(rng, _pick(rng, self._dry), size), int(height * rng.uniform(0.45, 0.8))
+            rgba, shore = random_crop(rng, pick(rng, self._dry), size), int(height * rng.uniform(0.45, 0.8))
             rgba[:shore] = cv2.resize(rgba, (width, shore), interpolation=cv2.INTER_AREA)
-            bank = _crop(rng, _pick(rng, self._grounds), size)
+            bank = random_crop(rng, pick(rng, self._grounds), size)
             if rng.random() < 0.75:
                 mirrored = drawing.reflection(rng, np.ascontiguousarray(rgba[..., :3]), shore)
                 rgba[shore:, :, :3], rgba[shore:, :, 3] = mirrored[shore:], WATER
@@ -178,103 +180,103 @@ class Sampler:
                 side = np.abs(columns - rng.uniform(-1, 1)) + 0.1 * drawing.noise(rng, size, (6, 6), 3)
                 bank[..., 3] = 255 * (side > rng.uniform(0.3, 2.5) + rng.uniform(-1, 2) * (rows - 0.7))
             bank[:shore, :, 3] = 0
-            rgba = _over(rgba, bank)
+            rgba = over(rgba, bank)
         return self._populated(rng, rgba) if rng.random() < 0.3 else rgba
 
     def _pavement(self, rng: Generator, size: Size) -> np.ndarray:
         """Pavement or snow below a landscape. Both are as smooth as water, and snow is as light as a sky."""
-        rgba, top = _crop(rng, _pick(rng, self._dry), size), int(size[0] * rng.uniform(0.35, 0.75))
+        rgba, top = random_crop(rng, pick(rng, self._dry), size), int(size[0] * rng.uniform(0.35, 0.75))
         rgba[:top] = cv2.resize(rgba, (size[1], top), interpolation=cv2.INTER_AREA)
         if (kind := rng.random()) < 0.5:
             ground = cv2.cvtColor(drawing.road(rng, size, top), cv2.COLOR_RGB2RGBA)
         elif kind < 0.75:
-            street = _pick(rng, self._streets)
-            ground = _crop(rng, street[len(street) // 2 :], size)
+            street = pick(rng, self._streets)
+            ground = random_crop(rng, street[len(street) // 2 :], size)
         else:
-            ground = _crop(rng, _pick(rng, self._grounds), size)
+            ground = random_crop(rng, pick(rng, self._grounds), size)
             relief = (ground[..., 1:2] - ground[..., 1].mean()) * rng.uniform(0.3, 1.2) * (1.2, 1, 0.6)
             ground[..., :3] = (relief + rng.uniform(205, 255) * np.array([0.96, 0.98, 1])).clip(0, 255)
         edge = top + 6 * drawing.noise(rng, size, (2, 5), 3)
         ground[..., 3] = 255 * (np.arange(size[0])[:, None] > edge)
-        rgba = _over(rgba, ground)
+        rgba = over(rgba, ground)
         return self._populated(rng, rgba) if rng.random() < 0.5 else rgba
 
     def _cloudscape(self, rng: Generator, size: Size) -> np.ndarray:
         """Little but clouds of high contrast, often in the colours of a sunset."""
         if with_horizon := rng.random() < 0.6:
-            rgba = _pick(rng, self._dramatic)
+            rgba = pick(rng, self._dramatic)
             horizon = np.sum(np.mean(rgba[..., 3] < 128, axis=1) > 0.5)
-            rgba = _crop(rng, rgba[: int(horizon * rng.uniform(0.95, 1.4))], size)
+            rgba = random_crop(rng, rgba[: int(horizon * rng.uniform(0.95, 1.4))], size)
         else:
-            rgba = _crop(rng, _pick(rng, self._cloudy), size)
+            rgba = random_crop(rng, pick(rng, self._cloudy), size)
         relief = (rgba[..., :1] - rgba[..., 0].mean()) * rng.choice([-1, 1, 1])
         tint = np.array([1.6, rng.uniform(0.2, 1.2), rng.uniform(-0.8, 0.6)]) * rng.uniform(0, 1.3)
         rgba[..., :3] = (rgba[..., :3] * rng.uniform(0.6, 1) + relief * tint).clip(0, 255)
         if with_horizon or rng.random() < 0.3:
             return rgba
         land, top = np.zeros_like(rgba), int(size[0] * rng.uniform(0.6, 0.95))
-        land[top:] = cv2.resize(_pick(rng, self._dry), (size[1], size[0] - top), interpolation=cv2.INTER_AREA)
-        return _over(rgba, cv2.multiply(land, (*[rng.uniform(0.1, 0.8)] * 3, 1)))
+        land[top:] = cv2.resize(pick(rng, self._dry), (size[1], size[0] - top), interpolation=cv2.INTER_AREA)
+        return over(rgba, cv2.multiply(land, (*[rng.uniform(0.1, 0.8)] * 3, 1)))
 
     def _selfie(self, rng: Generator, size: Size) -> np.ndarray:
         """A close-up before defocused scenery, or before a room or a wall."""
         if (kind := rng.random()) < 0.75:
-            rgba = _crop(rng, _pick(rng, self._cloudy if kind < 0.25 else self._outdoors), size)
+            rgba = random_crop(rng, pick(rng, self._cloudy if kind < 0.25 else self._outdoors), size)
         elif kind < 0.85:
-            rgba = _crop(rng, _pick(rng, self._rooms), size)
+            rgba = random_crop(rng, pick(rng, self._rooms), size)
         else:
             rgba = cv2.cvtColor(drawing.wall(rng, size), cv2.COLOR_RGB2RGBA)
         rgba, tall = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(0.3, 3)), rng.uniform(0.75, 1.15)
-        return _over(rgba, _placed(rng, _pick(rng, self._cutouts["busts"]), size, tall, 1.01))
+        return over(rgba, place(rng, pick(rng, self._cutouts["busts"]), size, tall, 1.01))
 
     def _low_angle(self, rng: Generator, size: Size) -> np.ndarray:
         """Mostly sky. A person alone gets a photographed sky: a gradient could as well be a wall."""
         if rng.random() < 0.5:
-            return self._populated(rng, _crop(rng, _pick(rng, self._skies), size))
+            return self._populated(rng, random_crop(rng, pick(rng, self._skies), size))
         rgba = self._sky(rng, size)
-        skyline = _pick(rng, self._cutouts["skylines"] if rng.random() < 0.4 else self._outdoors)
+        skyline = pick(rng, self._cutouts["skylines"] if rng.random() < 0.4 else self._outdoors)
         land = np.zeros_like(rgba)
         top = int(size[0] * rng.uniform(0, 0.6))
         land[top:] = cv2.resize(skyline, size[::-1], interpolation=cv2.INTER_AREA)[: size[0] - top]
-        return self._populated(rng, _over(rgba, land))
+        return self._populated(rng, over(rgba, land))
 
     def _close_up(self, rng: Generator, size: Size) -> np.ndarray:
         """A drawn outline filled with outdoor scenery, for the small, broken skies that landscapes lack."""
-        front = _crop(rng, _pick(rng, self._nature if rng.random() < 0.6 else self._grounds), size)
+        front = random_crop(rng, pick(rng, self._nature if rng.random() < 0.6 else self._grounds), size)
         front[..., 3] = drawing.outline(rng, size)
-        rgba = _over(self._sky(rng, size), front)
+        rgba = over(self._sky(rng, size), front)
         return self._populated(rng, rgba) if rng.random() < 0.7 else rgba
 
     def _no_sky(self, rng: Generator, size: Size) -> np.ndarray:
-        rgba = _crop(rng, _pick(rng, self._skyless), size)
+        rgba = random_crop(rng, pick(rng, self._skyless), size)
         if rng.random() < 0.2:
             rgba = np.ascontiguousarray(rgba[..., [*rng.permutation(3), 3]])
         return self._populated(rng, rgba) if rng.random() < 0.2 else rgba
 
     def _ground(self, rng: Generator, size: Size) -> np.ndarray:
         """Snow, sand and rock up to the top edge."""
-        rgba = _crop(rng, _pick(rng, self._grounds), size)
+        rgba = random_crop(rng, pick(rng, self._grounds), size)
         return self._populated(rng, rgba) if rng.random() < 0.6 else rgba
 
     def _indoor(self, rng: Generator, size: Size) -> np.ndarray:
         height, width = size
         if rng.random() < 0.3:
-            rgba = _crop(rng, _pick(rng, self._rooms), size)
+            rgba = random_crop(rng, pick(rng, self._rooms), size)
         else:
             rgba = cv2.cvtColor(drawing.wall(rng, size), cv2.COLOR_RGB2RGBA)
             if rng.random() < 0.45:
                 floor = int(height * rng.uniform(0.55, 0.9))
-                rgba[floor:] = _crop(rng, _pick(rng, self._rooms), size)[floor:]
+                rgba[floor:] = random_crop(rng, pick(rng, self._rooms), size)[floor:]
         for _ in range(rng.choice(3, p=(0.6, 0.3, 0.1))):  # screens and framed pictures
             rows, columns = (int(side * rng.uniform(0.15, 0.45)) for side in size)
             y, x = rng.integers(height * 3 // 4 - rows), rng.integers(width - columns)
-            shown = _pick(rng, self._outdoors if rng.random() < 0.6 else self._skyless)
-            rgba[y : y + rows, x : x + columns, :3] = _crop(rng, shown, (rows, columns))[..., :3]
+            shown = pick(rng, self._outdoors if rng.random() < 0.6 else self._skyless)
+            rgba[y : y + rows, x : x + columns, :3] = random_crop(rng, shown, (rows, columns))[..., :3]
             frame = [int(rng.integers(0, 70))] * 3
             cv2.rectangle(rgba, (x, y), (x + columns, y + rows), [*frame, 255], int(rng.integers(2, 5)))
         for _ in range(rng.integers(3)):
-            thing = _pick(rng, self._cutouts["outdoor" if rng.random() < 0.1 else "indoor"])
-            rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.15, 0.6), rng.uniform(0.6, 1)))
+            thing = pick(rng, self._cutouts["outdoor" if rng.random() < 0.1 else "indoor"])
+            rgba = over(rgba, place(rng, thing, size, rng.uniform(0.15, 0.6), rng.uniform(0.6, 1)))
         return self._with_people(rng, rgba)
 
     def _with_people(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
@@ -287,24 +289,24 @@ class Sampler:
                 rgba[..., :3] = rgba[..., :3] * (
                     1 - shadow[..., None] * np.float32(rng.uniform(0, 0.3) / 255)
                 )
-            rgba = _over(rgba, person)
+            rgba = over(rgba, person)
         rgba[..., 3] = 255
         return rgba
 
     def _sky(self, rng: Generator, size: Size) -> np.ndarray:
         if rng.random() < 0.4:
-            return _crop(rng, _pick(rng, self._skies), size)
+            return random_crop(rng, pick(rng, self._skies), size)
         return np.dstack([drawing.plain_sky(rng, size), np.zeros(size, np.uint8)])
 
     def _person(self, rng: Generator, size: Size) -> np.ndarray:
         if rng.random() < 0.25:
-            return _placed(rng, _pick(rng, self._cutouts["busts"]), size, rng.uniform(0.6, 1.1), 1.01)
+            return place(rng, pick(rng, self._cutouts["busts"]), size, rng.uniform(0.6, 1.1), 1.01)
         if rng.random() < 0.7:
             tall = rng.uniform(0.4, 2)
-            return _placed(rng, _pick(rng, self._cutouts["figures"]), size, tall, max(tall, 0.85) + 0.1)
-        bust = drawing.with_torso(rng, _pick(rng, self._cutouts["heads"]))
+            return place(rng, pick(rng, self._cutouts["figures"]), size, tall, max(tall, 0.85) + 0.1)
+        bust = drawing.with_torso(rng, pick(rng, self._cutouts["heads"]))
         tall = rng.uniform(0.5, 1.5)
-        return _placed(rng, bust, size, tall, max(tall, 1) + 0.05)
+        return place(rng, bust, size, tall, max(tall, 1) + 0.05)
 
     def _populated(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
         """With people, animals, trees or wires in front."""
@@ -313,13 +315,13 @@ class Sampler:
             rgba = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(1, 3))
         for kind in rng.choice(4, rng.integers(1, 3), p=(0.3, 0.28, 0.24, 0.18)):
             if kind == 0:
-                rgba = _over(rgba, self._person(rng, size))
+                rgba = over(rgba, self._person(rng, size))
             elif kind == 1:
-                thing = _pick(rng, self._cutouts["outdoor"])
-                rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.2, 0.9), rng.uniform(0.6, 1.1)))
+                thing = pick(rng, self._cutouts["outdoor"])
+                rgba = over(rgba, place(rng, thing, size, rng.uniform(0.2, 0.9), rng.uniform(0.6, 1.1)))
             elif kind == 2:
                 tall = rng.uniform(0.6, 2.4)
-                rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, max(1.05, tall * 0.7)))
+                rgba = over(rgba, place(rng, pick(rng, self._trees), size, tall, max(1.05, tall * 0.7)))
             else:
                 drawing.add_wires(rng, rgba)
         return rgba
@@ -329,39 +331,39 @@ def _title(rng: Generator, size: Size) -> np.ndarray:
     return cv2.cvtColor(drawing.title_card(rng, size), cv2.COLOR_RGB2RGBA)
 
 
-def _pick(rng: Generator, choices: Sequence[T]) -> T:
+def pick(rng: Generator, choices: Sequence[T]) -> T:
     return choices[rng.integers(len(choices))]
 
 
-def _band(rgba: np.ndarray, sky: bool) -> np.ndarray:
+def find_band(rgba: np.ndarray, sky: bool) -> np.ndarray:
     """The rows at the top that are all sky, or those at the bottom that have none."""
     if sky:
         return rgba[: np.argmax(np.append(rgba[:, ::2, 3].max(1) > 60, True))]
     return rgba[len(rgba) - np.argmax(np.append(rgba[::-1, ::2, 3].min(1) < 200, True)) :]
 
 
-def _cloudiness(rgba: np.ndarray) -> float:
+def measure_cloudiness(rgba: np.ndarray) -> float:
     sky = cv2.erode(np.uint8(rgba[::4, ::4, 3] < 128), np.ones((5, 5), np.uint8)) > 0
     return float(np.abs(cv2.Laplacian(rgba[::4, ::4, 0], cv2.CV_32F))[sky].mean())
 
 
-def _busyness(rgba: np.ndarray) -> float:
+def measure_busyness(rgba: np.ndarray) -> float:
     return float(np.abs(cv2.Laplacian(cv2.resize(rgba, (32, 32))[..., 1], cv2.CV_32F)).mean())
 
 
-def _plainest(rgba: np.ndarray) -> np.ndarray:
+def find_plainest(rgba: np.ndarray) -> np.ndarray:
     """The part of an image, two fifths of its sides, that has the least detail."""
     rows, columns = (side // 5 for side in rgba.shape[:2])
     parts = (rgba[y * rows :, x * columns :][: 2 * rows, : 2 * columns] for y, x in np.ndindex(4, 4))
-    return min(parts, key=_busyness)
+    return min(parts, key=measure_busyness)
 
 
-def _greenness(rgba: np.ndarray) -> float:
+def measure_greenness(rgba: np.ndarray) -> float:
     red, green, blue, _ = rgba[::8, ::8].reshape(-1, 4).T.astype(int)
     return float(np.mean((green > red) & (green > blue + 15)))
 
 
-def _crop(rng: Generator, rgba: np.ndarray, size: Size) -> np.ndarray:
+def random_crop(rng: Generator, rgba: np.ndarray, size: Size) -> np.ndarray:
     """A random crop with a little stretch and roll, mirrored half of the time."""
     rows, columns = rgba.shape[:2]
     stretch = np.exp(rng.uniform(-0.2, 0.2) + 0.3 * np.log(columns / rows * size[0] / size[1]))
@@ -376,7 +378,7 @@ def _crop(rng: Generator, rgba: np.ndarray, size: Size) -> np.ndarray:
     return cv2.flip(crop, 1) if rng.random() < 0.5 else crop
 
 
-def _placed(rng: Generator, cutout: np.ndarray, size: Size, tall: float, bottom: float) -> np.ndarray:
+def place(rng: Generator, cutout: np.ndarray, size: Size, tall: float, bottom: float) -> np.ndarray:
     """A cutout on a transparent frame; its longer side and lower edge are fractions of the frame's height."""
     scale = tall * size[0] / max(cutout.shape[:2])
     cutout = cv2.resize(cutout, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
@@ -387,7 +389,7 @@ def _placed(rng: Generator, cutout: np.ndarray, size: Size, tall: float, bottom:
     return cv2.multiply(layer, (*(rng.uniform(0.6, 1.15) * rng.normal(1, 0.04, 3)), 1))
 
 
-def _over(back: np.ndarray, front: np.ndarray) -> np.ndarray:
+def over(back: np.ndarray, front: np.ndarray) -> np.ndarray:
     alpha = np.minimum(front[..., 3].astype(np.float32) / WATER, 1)
     opaque = front.copy()
     opaque[..., 3] = np.where(front[..., 3] < WATER, GROUND, front[..., 3])

@@ -22,6 +22,7 @@ from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
+from scenivid.effects.sky.things import keep_things
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import find_mirror
@@ -35,6 +36,7 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.handover import Handover
 from scenivid.motion.masks import MaskTrack
+from scenivid.perception.scene_model import SceneModel
 
 _Track = TypeVar("_Track", bound=MaskTrack)
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
@@ -139,6 +141,7 @@ class Sky:
         is_eager: bool = False,
         first: SkyState | None = None,
         later: LaterFrames | None = None,
+        model: SceneModel | None = None,
     ) -> None:
         """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
 
@@ -146,6 +149,7 @@ class Sky:
             variation, drift, is_eager: the fields `sky_seed`, `sky_drift` and `sky_eager` of `Effects`.
             first: in a preview, the state that a whole run has after the first frame.
             later: reads ahead in the source, unless that is a pipe.
+            model: vetoes a false sky, and finds what stands in the real one. An eager run doesn't ask it.
 
         Raises:
             InputError: the image can't be used.
@@ -155,6 +159,7 @@ class Sky:
         self._outgoing_backdrop = self._backdrop if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter = eager(segmenter) if is_eager else segmenter
+        self._model = None if is_eager else model
         self._is_eager = is_eager
         self._shot: SkyState | None = None
         self._presence: Presence | None = None  # it may be ahead of `_shot`, and `_fade` ahead of both
@@ -181,7 +186,9 @@ class Sky:
             _ = scene.motion.camera  # for the same reason
         with scene.turn.in_order("sky presence"):
             before = None if scene.cut else self._presence
-            presence = given.presence if given else observe(before, scene, self._segmenter, elapsed_s)
+            presence = (
+                given.presence if given else observe(before, scene, self._segmenter, elapsed_s, self._model)
+            )
             self._presence = presence = replace(presence, opacity=0.0) if fade.is_unsettled else presence
         with scene.turn.in_order("sky tracking"):
             shot = self._shot = given or replace(
@@ -319,6 +326,8 @@ class Sky:
         sky = render(self._backdrop, shot.layout, shot.tracking.pose, shot.wind.blown_s)
         if old := shot.outgoing:
             sky.mix(render(self._outgoing_backdrop, old.layout, old.pose, old.blown_s), old.weight)
+        if opinion := shot.presence.opinion:
+            keep_things(sky, scene, opinion.things, shot.presence.shown)
         if shot.disc and isinstance(self._backdrop, PaintedSky):
             draw_disc(sky, matte, shot.disc, scene, shot.presence.shown, shot.fade.gain)
         if brightness < 1:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.doubt import resolve_doubt
+from scenivid.effects.sky.opinion import Opinion, consult
 from scenivid.effects.sky.water import above_water, whole_water
 from scenivid.imaging.filters import masked_mean, square_kernel
 from scenivid.imaging.jit.kernels import clamp, lerp
@@ -21,6 +23,7 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.masks import MOST_UNSEEN, MaskTrack
 from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.scene_model import SceneModel
 from scenivid.perception.sky import SkyDetection
 
 Segmenter = Callable[[Plane], SkyDetection]
@@ -47,6 +50,10 @@ class _Schedule:
     """Share of the frame in which the sky must change unexpectedly for an early run."""
     busy_area: float = 0.004
     """The same for things that move by themselves near the sky."""
+    returning_area: float = 0.0005
+    """The same for what enters in the colour of a small sky, and that the flow doesn't extend it to."""
+    small_sky: float = 0.15
+    """The largest share of the frame that such a sky has."""
     near_px: int = 15
     """Side of the square that counts as near."""
 
@@ -91,6 +98,8 @@ class _Decision:
     """Duration of the crossfade."""
     sliver: float = 0.04
     """Share of the frame below which doubt is ignored: the sky is only leaving the frame."""
+    least_area: float = 0.005
+    """Share of the frame that must stay certain sky after the scene model's veto."""
 
 
 @dataclass(frozen=True)
@@ -103,6 +112,8 @@ class _Holding:
     """Probabilities below which a sure result removes carried sky, in full and in part."""
     likely: Range = (0.4, 0.7)
     """Probabilities of an unsure result onto which a held sky may spread. It would creep into pale hair."""
+    returned: Range = (0.6, 0.9)
+    """The same for a sky that returns into the frame, and so touches no held one."""
     growth_px: int = 6
     """How far an unsure result may extend the sky."""
     colour_reach: float = 1 / 20
@@ -159,24 +170,45 @@ class Presence(MaskTrack):
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
     colour: tuple[float, ...] | None = None
     """The sky's mean RGB when the segmenter last confirmed it."""
+    opinion: Opinion | None = None
+    """The scene model's; None without that model, and while the segmenter finds no sky."""
 
 
-def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
-    """Update with the next frame; `before` is None at a cut."""
+@dataclass(frozen=True, eq=False)
+class _Sighting:
+    """What the networks say about a frame."""
+
+    found: SkyDetection
+    """The segmenter's result, less what the scene model vetoes."""
+    allowed: Plane | float = 1.0
+    """The highest probability of sky that the scene model allows."""
+    opinion: Opinion | None = None
+
+
+def observe(
+    before: Presence | None,
+    scene: Scene,
+    segment: Segmenter,
+    elapsed_s: float,
+    model: SceneModel | None = None,
+) -> Presence:
+    """Update with the next frame; `before` is None at a cut. Without `model`, the segmenter decides alone."""
     if before is None:
-        return _start(scene, segment)
+        return _start(_look(None, scene, segment, model), scene)
+    before = replace(before, opinion=before.opinion and before.opinion.follow(scene))
+    look = partial(_look, before, scene, segment, model)
     is_absent = not (before.sure or before.opacity)  # there is then nothing to carry along the flow
     interval = _SCHEDULE.transition_interval if scene.handover.content else _SCHEDULE.interval
     if is_absent and before.age + 1 < interval:
         return replace(before, age=before.age + 1)
     if scene.handover.content:
-        return _hand_over(before, _start(scene, segment), scene, elapsed_s)
+        return _hand_over(before, _start(look(), scene), scene, elapsed_s)
     if is_absent:
-        return replace(_start(scene, segment), accepted=False, opacity=0.0)
+        return replace(_start(look(), scene), accepted=False, opacity=0.0)
     motion, changed = _read_motion(scene)
     now = _carry(before, motion, changed)
     if _is_due(now, changed, scene.small):
-        now = _merge(now, _segment_within_bars(scene, segment), scene.small)
+        now = _merge(now, look(), scene.small)
     return _decide(replace(now.approach(_rate_sky(now)), water=_smooth_water(now)), elapsed_s)
 
 
@@ -194,8 +226,19 @@ def eager(segment: Segmenter) -> Segmenter:
     return accept
 
 
-def _start(scene: Scene, segment: Segmenter) -> Presence:
+def _look(before: Presence | None, scene: Scene, segment: Segmenter, model: SceneModel | None) -> _Sighting:
+    """Run the segmenter, and consult the scene model if a sky may be painted."""
     found = _segment_within_bars(scene, segment)
+    if model is None or not (found.sure or (before and before.opacity)):
+        return _Sighting(found)
+    opinion, allowed = consult(before.opinion if before else None, model, scene, found.sky)
+    sky = np.minimum(found.sky, allowed)
+    sure = found.sure and bool(np.mean(sky > _CERTAIN) > _DECISION.least_area)
+    return _Sighting(SkyDetection(sky, sure, found.water), allowed, opinion)
+
+
+def _start(sighting: _Sighting, scene: Scene) -> Presence:
+    found = sighting.found
     return Presence(
         estimate=found.sky,
         shown=found.sky,
@@ -207,6 +250,7 @@ def _start(scene: Scene, segment: Segmenter) -> Presence:
         water=None if found.water is None else MaskTrack(estimate=found.water, shown=found.water),
         seen=scene.small,
         colour=_mean_colour(scene.small, found.sky),
+        opinion=sighting.opinion,
     )
 
 
@@ -253,6 +297,8 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
         return False
     if now.unseen is not None and now.unseen.mean() > MOST_UNSEEN:
         return True
+    if _is_returning(now, rgb):
+        return True
     changed = changed * now.shown
     busy = now.stirred * cv.blur(now.shown, (_SCHEDULE.near_px, _SCHEDULE.near_px))
 
@@ -268,14 +314,33 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
     return is_disturbed(_magnitude(change) > _SCHEDULE.recoloured)
 
 
-def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
-    """Take in a result of the segmenter."""
-    sky, sure, water = found
+def _is_returning(now: Presence, rgb: Plane) -> bool:
+    """Whether more of a sky that has mostly left the frame seems to be entering it."""
+    if now.unseen is None or now.age < _SCHEDULE.busy_interval or now.estimate.mean() > _SCHEDULE.small_sky:
+        return False
+    return bool(np.mean(now.unseen * (1 - now.estimate) * _match_colour(now, rgb)) > _SCHEDULE.returning_area)
+
+
+def _has_left(now: Presence) -> bool:
+    """Whether at most a sliver of an accepted sky is in the frame."""
+    return now.accepted and bool((now.estimate > 0.5).mean() < _DECISION.sliver)
+
+
+def _match_colour(now: Presence, rgb: Plane) -> Plane:
+    """1 where an image has the colour in which the sky was confirmed."""
+    if now.colour is None:
+        return np.zeros_like(now.estimate)
+    return smoothstep(_magnitude(cv.absdiff(rgb, (*now.colour, 0))), *_HOLDING.alike)
+
+
+def _merge(now: Presence, sighting: _Sighting, rgb: Plane) -> Presence:
+    """Take in a result of the networks."""
+    sky, sure, water = found = sighting.found
     carried = now.estimate > 0.5
     colour = _mean_colour(rgb, sky) if sure else now.colour
     is_found_again = bool(np.sum((sky > _CERTAIN) & carried) > _HOLDING.found_again * np.sum(carried))
     if now.opacity > 0 and not (sure and is_found_again):
-        held = _hold(now.estimate, rgb)
+        held = np.minimum(_hold(now.estimate, rgb), sighting.allowed)
         if sure:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
@@ -284,12 +349,22 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
             sure = now.accepted and (is_found_again or _is_same_sky(now, found.sky, rgb))
     unseen = np.zeros_like(sky) if now.unseen is None else now.unseen
     at_once = unseen * ~_new_patches(sky, now.shown)  # a new patch of sky still fades in
+    if now.accepted and (_has_left(now) or not found.sure):
+        returned = _find_returned(now, found.sky, rgb) * (1 if _has_left(now) else unseen)
+        sky, at_once = np.maximum(sky, returned), np.maximum(at_once, returned)
     shown = _water_of(now).shown
     if water is None:
         track = now.water and MaskTrack(estimate=np.zeros_like(sky), shown=shown)
     else:
         track = MaskTrack(estimate=water, shown=lerp(shown, np.minimum(water, shown.max()), unseen))
-    return replace(now.accept(sky, at_once), water=track, sure=sure, seen=rgb, colour=colour)
+    now = now.accept(sky, at_once)
+    return replace(now, water=track, sure=sure, seen=rgb, colour=colour, opinion=sighting.opinion)
+
+
+def _find_returned(now: Presence, probability: Plane, rgb: Plane) -> Plane:
+    """1 on sky that comes back into the frame. The segmenter doubts a sliver, so its colour counts too."""
+    is_joined = ~_new_patches(probability, now.shown)
+    return np.asarray(_match_colour(now, rgb) * smoothstep(probability, *_HOLDING.returned) * is_joined)
 
 
 def _water_of(now: Presence) -> MaskTrack:
@@ -338,7 +413,7 @@ def _smooth_water(now: Presence) -> MaskTrack | None:
 def _decide(now: Presence, elapsed_s: float) -> Presence:
     """Accept or give up the sky once the segmenter has disagreed for long enough, and fade accordingly."""
     accepted = now.accepted
-    agrees = now.sure == accepted or (accepted and (now.estimate > 0.5).mean() < _DECISION.sliver)
+    agrees = now.sure == accepted or _has_left(now)
     doubt_s = 0.0 if agrees else now.doubt_s + elapsed_s
     if doubt_s > (_DECISION.lose_s if accepted else _DECISION.confirm_s):
         accepted = not accepted

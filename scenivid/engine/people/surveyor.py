@@ -95,7 +95,7 @@ class Surveyor:
         """Whether the last of `_indices` was the first with faces after one without."""
         self._frames: Generator[tuple[int, Clip], None, None] | None = None
         self._views: list[FaceView] = []
-        self._scenes: list[tuple[float, Plane]] = []
+        self._scenes: list[tuple[float, Plane, Plane | None]] = []
         self.survey: Survey | None = None
         """The result, once there is one."""
 
@@ -196,7 +196,7 @@ class Surveyor:
             model = partial(_look_coarsely, model)
         scene = model and SceneMap.observe(model, clip, classes.shape[1:])
         if scene:
-            self._scenes.append((float(clip.pts[0]), scene.classes))
+            self._scenes.append((float(clip.pts[0]), scene.classes, scene.observed_sky))
             classes = scene.overrule(classes)
         parsed = replace(Matte(*matte_planes(classes)), overlays=overlays, scene=scene)
         _, matte = Labeller().label(Labels(), people, canvas, parsed, None)

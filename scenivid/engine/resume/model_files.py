@@ -63,6 +63,7 @@ def identify_models(
 
         files["scene-model"] = scene_model.WEIGHTS
         files["pet-features"] = scene_model.PET_WEIGHTS
+        files["sky-decoder"] = scene_model.SKY_WEIGHTS
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 

@@ -22,7 +22,7 @@ from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.people_parser import BACKGROUND, SKIN
 from scenivid.perception.scene_map import SceneMap
 
-SurveyedMaps = Sequence[tuple[float, Plane]]
+SurveyedMaps = Sequence[tuple[float, Plane, Plane | None]]
 """As `Survey.scenes`."""
 
 _INTERVAL_S = 0.4
@@ -54,7 +54,7 @@ class SceneTrack:
 
     def is_old(self, surveyed: SurveyedMaps) -> bool:
         """Whether the model should see this frame, however little has changed."""
-        waits = any(self.time_s < later_s <= self.time_s + _WAIT_S for later_s, _ in surveyed)
+        waits = any(self.time_s < later_s <= self.time_s + _WAIT_S for later_s, *_ in surveyed)
         return not waits and abs(self.time_s - self.observed_s) >= _INTERVAL_S
 
     def is_due(self, surveyed: SurveyedMaps, parts: Plane) -> bool:
@@ -67,15 +67,17 @@ class SceneTrack:
 
     def recall(self, surveyed: SurveyedMaps, time_s: float, motion: PlaneMotion) -> SceneMap | None:
         """The surveyed map of the next frame, or that of an inbetween before it, moved onto that frame."""
-        passed = [(seen_s, seen) for seen_s, seen in surveyed if self.time_s < seen_s <= time_s]
+        passed = [one for one in surveyed if self.time_s < one[0] <= time_s]
         if not passed or motion.margins != Margins():  # the survey has seen the bars, which are filled here
             return None
-        seen_s, seen = passed[-1]
+        seen_s, seen, sky = passed[-1]
         share = (time_s - seen_s) / (time_s - self.time_s)
         size = self.map.trust.shape
-        sampler = FlowSampler(share * np.moveaxis(motion.flow, 2, 0), size)
-        classes = sampler.linear_planes([resize(one, size) for one in seen])
-        return SceneMap(classes, np.ones(size, np.float32))
+        flow = share * np.moveaxis(motion.flow, 2, 0)
+        classes = FlowSampler(flow, size).linear_planes([resize(one, size) for one in seen])
+        if sky is not None:
+            sky = FlowSampler(flow, sky.shape[1:]).linear_planes(list(sky))
+        return SceneMap(classes, np.ones(size, np.float32), sky)
 
     def advance(self, image: Plane, time_s: float, motion: PlaneMotion, replaced: float = 0.0) -> SceneTrack:
         """Move onto the next frame. `replaced` is the share of it that a dissolve has changed."""
