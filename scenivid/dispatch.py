@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.resume.work_folder import has_unfinished_parts
-from scenivid.engine.run import Report, stylize_cached
+from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
@@ -62,4 +62,5 @@ def stylize_video(
     from scenivid.cluster.pool import InlinePool
     from scenivid.cluster.split import stylize_in_parts
 
-    return stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress, lineup)
+    report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress, lineup)
+    return add_keyframe_time(report, settings)

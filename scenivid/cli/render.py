@@ -59,7 +59,6 @@ def render_video(
     """
     from scenivid.cli.first_line import announce_runs
     from scenivid.dispatch import open_pool, stylize_video
-    from scenivid.engine.run import add_keyframe_time
     from scenivid.imaging.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
 
@@ -71,7 +70,7 @@ def render_video(
     if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
-        _open_steps(settings, prepare) as (settings, open_step, keyframe_s),
+        _open_steps(settings, prepare) as (settings, open_step),
         resume_hint(lambda notes: notes[-1] if notes else _resume_hint(output)),
         announce_runs(settings, ray),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
@@ -92,7 +91,6 @@ def render_video(
             show(done, expected)
 
         report = stylize_video(source, output, settings, progress, pool=pool)
-    report = add_keyframe_time(report, keyframe_s)
     for note in report.notes:
         terminal.say(note)
     for character in report.characters:
@@ -134,17 +132,18 @@ def _is_new(hint: str) -> bool:
 @contextmanager
 def _open_steps(
     settings: StylizeSettings, prepare: Callable[[ProgressFactory], StylizeSettings] | None
-) -> Iterator[tuple[StylizeSettings, ProgressFactory, float]]:
-    """Yield the settings to render, a display that continues that of their preparation, and its seconds."""
+) -> Iterator[tuple[StylizeSettings, ProgressFactory]]:
+    """Yield the settings to render, and a progress display that continues the one of their preparation."""
     if prepare is None:
-        yield settings, show_progress, 0.0
+        yield settings, show_progress
         return
+    from scenivid.engine.settings import with_keyframe_time
     from scenivid.keyframes.progress import open_keyframe_meter
 
     started = time.perf_counter()
     with progress_display() as show, open_keyframe_meter(show, renders=True) as meter:
         settings = prepare(meter)
-        yield settings, meter, time.perf_counter() - started
+        yield with_keyframe_time(settings, time.perf_counter() - started), meter  # with its imports
 
 
 def _keyframe_hint(report: Report) -> str:

@@ -36,6 +36,8 @@ class ResolvedStyle:
     """Whether the caller named no style."""
     optional: frozenset[str] = field(default=frozenset(), compare=False)
     """The effects that the user didn't ask for by choosing this style; see `Effects.optional`."""
+    keyframe_s: float = field(default=0.0, compare=False)
+    """Seconds that it took to make a style of painted keyframes; see `Report.keyframe_seconds`."""
 
 
 def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle:

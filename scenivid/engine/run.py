@@ -61,7 +61,7 @@ class Report:
     frames_lost: int = 0
     """Number of frames lost to damage in the source, as far as that can be known."""
     keyframe_seconds: float = 0.0
-    """Time that a command took to locate and track painted keyframes. In Python, that is a separate call."""
+    """Time taken to locate and track painted keyframes before the first frame was rendered."""
     effects: tuple[str, ...] = ()
     """The effects that found something to draw, such as "faces" and "sky"."""
     characters: tuple[str, ...] = ()
@@ -160,7 +160,7 @@ def stylize_cached(
         session, frames = render(Journal(target, fingerprint))
     else:
         session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
-    return make_report(session, frames, output, time.perf_counter() - started)
+    return add_keyframe_time(make_report(session, frames, output, time.perf_counter() - started), settings)
 
 
 def prepare_settings(source: Path, settings: StylizeSettings) -> StylizeSettings:
@@ -173,8 +173,11 @@ def prepare_settings(source: Path, settings: StylizeSettings) -> StylizeSettings
     return track_entries(source, settings)
 
 
-def add_keyframe_time(report: Report, keyframe_s: float) -> Report:
-    """Include the time of `keyframe_settings` in the report of the run that followed it."""
+def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
+    """Include the time of `keyframe_settings` in the report of a run that has rendered its result."""
+    if settings.carried is None:
+        return report
+    keyframe_s = settings.look.keyframe_s
     seconds = report.seconds + keyframe_s
     return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=keyframe_s)
 

@@ -90,7 +90,7 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        look = replace(style, inherited=inherited, is_default=is_default)
+        look = replace(style, inherited=inherited, is_default=is_default, keyframe_s=previous.keyframe_s)
         vars(self).update(inherited, look=look)
 
     @property
@@ -213,6 +213,11 @@ def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
 def with_keyframes(settings: StylizeSettings, cache: Path, background: str | None = None) -> StylizeSettings:
     """Return settings that render painted keyframes. Without a background, their style is `cache`."""
     return replace(settings, style=str(cache) if background is None else background, carried=cache)
+
+
+def with_keyframe_time(settings: StylizeSettings, seconds: float) -> StylizeSettings:
+    """Return equal settings, whose reports include the time that their keyframes took to track."""
+    return replace(settings, look=replace(settings.look, keyframe_s=seconds))
 
 
 def shot_entries(settings: StylizeSettings) -> tuple[ShotEntry, ...]:

@@ -16,12 +16,13 @@ from fractions import Fraction
 from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from time import perf_counter
 from typing import Literal
 
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframes
+from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframe_time, with_keyframes
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
@@ -98,7 +99,8 @@ def keyframe_settings(
     """Track painted keyframes through a video, and return the settings that render it from them.
 
     The frame of each image, and what happens to shots without one, is logged before tracking begins.
-    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most.
+    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most. Each
+    report of these settings includes the time of this call, as its `keyframe_seconds`.
 
     Args:
         painted: an image that is painted over a frame of the video, a redrawn sheet, a folder of those, or a
@@ -117,6 +119,7 @@ def keyframe_settings(
     """
     if propagation not in PROPAGATIONS:
         raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {propagation!r}")
+    started = perf_counter()
     source = Path(source)
     settings = resolve_times(source, settings)
     images = list_painted(painted, FrameClock(source, settings.reading))
@@ -144,7 +147,7 @@ def keyframe_settings(
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     background = over if keyframes and keyframes.transparent else None
-    return with_keyframes(settings, index, background)
+    return with_keyframe_time(with_keyframes(settings, index, background), perf_counter() - started)
 
 
 def _announce_steps(shown: ProgressFactory, cel_frames: int, flow_frames: int, has_faces: bool) -> None:

@@ -1,10 +1,12 @@
 """A run with painted keyframes has one progress bar, and reports its whole time."""
 
 import json
+import time
 
 import pytest
 from paintings import repainted, save, scene, sequence
 
+from scenivid import StylizeSettings, keyframe_settings, stylize
 from scenivid.cli import main
 from scenivid.keyframes.progress import CELS, KeyframeMeter
 
@@ -59,3 +61,18 @@ def test_the_command_reports_the_tracking_too(inputs, tmp_path, capsys):
     assert 0 < report["keyframe_seconds"] < report["seconds"] == pytest.approx(end["seconds"], abs=1)
     assert end["done"] == 3 and "for the keyframes" in events[-1]["text"]
     assert end["rate"] > 0 and all(event["total"] for event in events if event["event"] == "progress")
+
+
+@pytest.mark.slow
+def test_the_report_includes_the_time_of_prepared_settings(inputs, tmp_path):
+    started = time.perf_counter()
+    settings = keyframe_settings(*inputs, StylizeSettings(), propagation="flow")
+    tracking_s = time.perf_counter() - started
+    cached = keyframe_settings(*inputs, StylizeSettings(), propagation="flow")
+    assert cached == settings and hash(cached) == hash(settings)
+
+    report = stylize(inputs[0], tmp_path / "out.mp4", settings, overwrite=True)
+    assert report.seconds > report.keyframe_seconds == pytest.approx(tracking_s, rel=0.5)
+    assert (
+        stylize(inputs[0], tmp_path / "plain.mp4", settings, style="none", carried=None).keyframe_seconds == 0
+    )

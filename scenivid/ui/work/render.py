@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import sys
-import time
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -14,7 +13,7 @@ from typing import Any
 from scenivid.dispatch import open_pool, stylize_video
 from scenivid.engine.alpha_format import check_alpha_early
 from scenivid.engine.configuration import read_configured
-from scenivid.engine.run import Report, add_keyframe_time
+from scenivid.engine.run import Report
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings, require_drawn_faces
 from scenivid.imaging.jit.precompile import Precompiler
@@ -88,7 +87,6 @@ def _render(source: Path, output: Path, settings: StylizeSettings, progress: Pro
 
 
 def _render_painted(values: Mapping[str, Any], settings: StylizeSettings, meter: Meter) -> Report:
-    started = time.perf_counter()
     from scenivid.keyframes.files import read_keyframe  # only the child process needs them
     from scenivid.keyframes.prepare import keyframe_settings
 
@@ -101,13 +99,7 @@ def _render_painted(values: Mapping[str, Any], settings: StylizeSettings, meter:
     propagation = choices.propagation or read_configured(["propagation"]).get("propagation", "auto")
     with open_keyframe_meter(meter.show, renders=True) as steps:
         settings = keyframe_settings(
-            source,
-            images,
-            settings,
-            shown=steps,
-            over=choices.over,
-            propagation=propagation,
+            source, images, settings, shown=steps, over=choices.over, propagation=propagation
         )
-        keyframe_s = time.perf_counter() - started
         with steps(source.name) as progress:
-            return add_keyframe_time(_render(source, output, settings, progress), keyframe_s)
+            return _render(source, output, settings, progress)
