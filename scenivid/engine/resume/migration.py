@@ -36,7 +36,7 @@ from scenivid.video.open import probe
 
 _UNSTATED_DRAWING = 4
 """The last `DRAWING_VERSION` that the records of batches didn't state."""
-_UNCHANGED_SINCE = {"flats": 14, "faces": 15, "only": 7, "onnx": 6, "sky": 15, "textures": 3}
+_UNCHANGED_SINCE = {"flats": 14, "faces": 15, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
@@ -215,11 +215,14 @@ def find_outdated_feature(
     changed = changed_features(previous)
     has_same_model = previous.has_weights(now.get("network"))
     both_have_flats = current.flats and (has_same_model or previous.flats)
-    if "flats" in changed and (stylizer.card.flats if stylizer else both_have_flats):
+    has_flats = stylizer.card.flats if stylizer else both_have_flats
+    if "flats" in changed and has_flats:
         return "drew this style"
     effects = {name for name in changed if before.get(name) and now.get(name)}
     if effects & {"faces", "only"}:
         return "found and drew people"
+    if "carried" in effects and has_flats:  # it had no inbetweens
+        return "laid painted keyframes over this style"
     if "sky" in effects:
         return "painted skies"
     if "textures" in effects and probe(current.source).sample_aspect != 1:

@@ -107,6 +107,16 @@ def test_only_what_is_drawn_differently_now_is_rendered_again(tmp_path, caplog, 
     assert ("rendering again from the start" in caplog.text) == (drawing < since)
 
 
+@pytest.mark.parametrize(
+    ("style", "drawing", "continues"),
+    [("scene", 14, False), ("ink", 14, False), ("scene", 15, True), ("cel", 14, True), ("none", 14, True)],
+)
+def test_a_layer_begins_again_over_a_style_that_now_gets_inbetweens(tmp_path, style, drawing, continues):
+    settings = replace(_settings(tmp_path, f"{DIGEST}.npz"), style=style)
+    _stop_in_release(tmp_path, settings, drawing)
+    assert _continues(tmp_path, settings) == continues
+
+
 @pytest.mark.parametrize("through_file", [False, True])
 def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, through_file):
     (file := tmp_path / "mine.toml").write_text('base = "anime"')
