@@ -30,8 +30,6 @@ _EDGE = (0.3, 0.7)
 """The range of a fitted matte that is stretched to 0..1."""
 _CERTAIN = 2.0
 """The logit at which a matte is 1. Small ones are soft, so that the image's edges decide there."""
-_CERTAIN_GAP = -3.0
-"""The logit that a gap in a mask must reach somewhere."""
 _LEAST_TRUST = 0.05
 """The weight of a carried matte where the flow explains nothing."""
 
@@ -85,7 +83,7 @@ class Footage:
 
     def _warp(self, matte: Plane, source: int, target: int, flow: Plane) -> Carried:
         flow = resize_linear(cv.multiply(flow, (*self._scale.tolist(), 0, 0)), self.size)
-        matte = displace(matte, flow, border=cv2.BORDER_REPLICATE)
+        matte = displace(matte, flow)
         trust = np.ones_like(matte)
         if (matte > 0).any():
             window = find_window(matte > 0, _REACH)
@@ -98,10 +96,7 @@ class Footage:
 
 
 def read_logits(logits: Plane, size: tuple[int, ...]) -> Plane:
-    """The model's answer as a soft matte of this height and width, without the holes that it doubts."""
-    _, gaps = cv.connectedComponents((logits < _CERTAIN).view(np.uint8), connectivity=4)
-    is_hole = (gaps > 0) & ~np.isin(gaps, gaps[logits < _CERTAIN_GAP])
-    logits = np.where(is_hole, np.float32(_CERTAIN), logits)
+    """The model's answer as a soft matte of this height and width."""
     return np.asarray(smoothstep(resize_linear(logits, size), -_CERTAIN, _CERTAIN))
 
 

@@ -12,13 +12,18 @@ from scenivid.imaging.planes import Grey, Plane
 from scenivid.objects import sam
 from scenivid.objects.carry import fit_matte, read_logits
 from scenivid.objects.sam import Features, Guess, Image
-from scenivid.objects.selection import Point, Selection
+from scenivid.objects.selection import Extent, Point, Selection
 from scenivid.objects.source import ObjectSource
 
 _SMALLER = 0.8
 """The largest share of the whole that a part can have."""
 _PLAUSIBLE = 0.5
 """The share of the best score that a whole needs. A thing that is no part of anything has a bad one."""
+_DOUBTFUL = 2.5
+_MOST_DOUBTFUL = 1.5
+"""The logit by which a mask is widened for each unit that its score lacks, and its limit. It closes holes."""
+_SAME_READING = 0.65
+"""The IoU that a refined mask must have with the first."""
 _LEAST_PIXELS = 12
 """Of a matte that isn't empty."""
 
@@ -59,21 +64,30 @@ class ObjectPicker:
             return self._last[1:]
 
     def _answer(self, features: Features, points: Sequence[Point], selection: Selection) -> Plane:
-        """Choose among the readings that contradict the fewest points."""
-        *guesses, single = sam.load_sam(self.device).propose(features, points, selection.box)
+        """The model's first answer to a click is ragged, so it is refined if that keeps the reading."""
+        model = sam.load_sam(self.device)
+        *guesses, single = model.propose(features, points, selection.box)
         if len(points) > 1 or selection.box:
             guesses.append(single)
-        fewest = min(_count_errors(guess, points) for guess in guesses)
-        guesses = [guess for guess in guesses if _count_errors(guess, points) == fewest]
-        best = max(guess.score for guess in guesses)
-        whole = max((guess for guess in guesses if guess.score >= _PLAUSIBLE * best), key=_measure_area)
-        if selection.extent == "whole":
-            return whole.logits
-        if selection.extent == "part":
-            guesses = [
-                one for one in guesses if _measure_area(one) < _SMALLER * _measure_area(whole)
-            ] or guesses
-        return max(guesses, key=lambda guess: guess.score).logits
+        first = _choose(guesses, points, selection.extent)
+        widened = first.logits + min(_DOUBTFUL * (1 - first.score), _MOST_DOUBTFUL) > 0
+        refined = model.refine(features, points, selection.box, widened)
+        before, after = first.logits > 0, refined.logits > 0
+        is_same = np.count_nonzero(before & after) > _SAME_READING * np.count_nonzero(before | after)
+        is_better = is_same and _count_errors(refined, points) <= _count_errors(first, points)
+        return (refined if is_better else first).logits
+
+
+def _choose(guesses: Sequence[Guess], points: Sequence[Point], extent: Extent) -> Guess:
+    """Choose among the readings that contradict the fewest points."""
+    fewest = min(_count_errors(guess, points) for guess in guesses)
+    guesses = [guess for guess in guesses if _count_errors(guess, points) == fewest]
+    best = max(guesses, key=lambda guess: guess.score)
+    whole = max((guess for guess in guesses if guess.score >= _PLAUSIBLE * best.score), key=_measure_area)
+    parts = [guess for guess in guesses if _measure_area(guess) < _SMALLER * _measure_area(whole)]
+    if extent == "part" and parts:
+        return max(parts, key=lambda guess: guess.score)
+    return whole if extent == "whole" else best
 
 
 def _measure_area(guess: Guess) -> int:

@@ -26,6 +26,7 @@ from scenivid.weights.catalogue import SAM
 
 Image = NDArray[np.uint8]
 """RGB, [h, w, 3]."""
+Mask = NDArray[np.bool_]
 Features = dict[str, Any]
 """What the image encoder has computed for a frame. That takes most of a sample's time."""
 Memory = dict[str, Any]
@@ -35,6 +36,8 @@ _CPU_SIDE = 448
 """Of the model's square input. Its attention windows tile this size, whereas 512 is padded to 672."""
 _GPU_SIDE = 1024
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
+_SURE = 8.0
+"""The logit with which a mask is given as a prompt."""
 _CORNER_LABELS = [2, 3]
 """The labels that mark two points as the corners of a box."""
 
@@ -83,25 +86,15 @@ class Sam:
 
     def propose(self, features: Features, points: Sequence[Point], box: Box | None) -> list[Guess]:
         """The three readings of a prompt, from a detail to a whole, and the one for an unambiguous prompt."""
-        model = self._model
-        places = [*([box[:2], box[2:]] if box else []), *((point.x, point.y) for point in points)]
-        labels = [*(_CORNER_LABELS if box else []), *(int(point.adds) for point in points)]
-        guesses = []
-        with torch.inference_mode(), self._autocast():
-            *fine, coarse = features["vision_feats"]
-            levels = zip(
-                [*fine, coarse + model.no_memory_embedding], model.backbone_feature_sizes, strict=True
-            )
-            *fine, coarse = (level.permute(1, 2, 0).reshape(1, -1, *size) for level, size in levels)
-            coordinates = self._upload(np.array([[places]], np.float32) * self._side)
-            prompt = model.prompt_encoder(coordinates, self._upload(np.array([[labels]])), None, None)
-            positions = model.get_image_wide_positional_embeddings()
-            for is_ambiguous in True, False:
-                masks, scores, *_ = model.mask_decoder(coarse, positions, *prompt, is_ambiguous, fine)
-                guesses += map(Guess, _download(masks[0, 0]), _download(scores[0, 0]).tolist())
-        return guesses
+        readings = self._decode(features, points, box, None, is_ambiguous=True)
+        return readings + self._decode(features, points, box, None, is_ambiguous=False)
 
-    def remember(self, features: Features, mask: NDArray[np.bool_]) -> Memory:
+    def refine(self, features: Features, points: Sequence[Point], box: Box | None, mask: Mask) -> Guess:
+        """Answer the same prompt again, beginning with a mask of the size of its logits."""
+        logits = np.where(mask, _SURE, -_SURE).astype(np.float32)
+        return self._decode(features, points, box, self._upload(logits)[None, None], False)[0]
+
+    def remember(self, features: Features, mask: Mask) -> Memory:
         """Encode a frame in which the thing is known to have this mask, of any size."""
         session = self._open_session(features, 0)
         square = cv2.resize(mask.astype(np.float32), (self._side, self._side)) > 0.5
@@ -118,6 +111,24 @@ class Sam:
         memory = self._run(session, index, "non_cond_frame_outputs")
         score = _download(memory["object_score_logits"]).item()
         return Guess(_download(memory["pred_masks"][0, 0]), score), memory
+
+    def _decode(
+        self, features: Features, points: Sequence[Point], box: Box | None, mask: Any, is_ambiguous: bool
+    ) -> list[Guess]:
+        model = self._model
+        places = [*([box[:2], box[2:]] if box else []), *((point.x, point.y) for point in points)]
+        labels = [*(_CORNER_LABELS if box else []), *(int(point.adds) for point in points)]
+        with torch.inference_mode(), self._autocast():
+            *fine, coarse = features["vision_feats"]
+            levels = zip(
+                [*fine, coarse + model.no_memory_embedding], model.backbone_feature_sizes, strict=True
+            )
+            *fine, coarse = (level.permute(1, 2, 0).reshape(1, -1, *size) for level, size in levels)
+            coordinates = self._upload(np.array([[places]], np.float32) * self._side)
+            prompt = model.prompt_encoder(coordinates, self._upload(np.array([[labels]])), None, mask)
+            positions = model.get_image_wide_positional_embeddings()
+            masks, scores, *_ = model.mask_decoder(coarse, positions, *prompt, is_ambiguous, fine)
+        return list(map(Guess, _download(masks[0, 0]), _download(scores[0, 0]).tolist()))
 
     def _open_session(self, features: Features, index: int) -> Any:
         device = self._device

@@ -32,7 +32,7 @@ _CONTINUES = 0.25
 """The share of the smaller of two masks that they must have in common to be one thing."""
 _EXPLAINED = 0.6
 """The share of a mask that the flow must explain in an earlier frame, for it to have been visible there."""
-_AGREES = 0.8
+_AGREES = 0.75
 """The IoU of a carried mask with the next sample from which no sample is needed between them."""
 _TOLERANCE = square_kernel(2)
 """Differences that are thinner than this are the model's uncertainty about a border."""

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from contextlib import closing
 from fractions import Fraction
 from functools import cached_property
-from math import floor
 from pathlib import Path
 
 import numpy as np
@@ -77,12 +76,12 @@ class ObjectSource:
         return identify_input(info.path), self.starts.count, read_as, self._lut and file_digest(self._lut)
 
     def frame_at(self, time_s: Fraction) -> int:
-        """The frame that is shown at a time. Raises `ConfigError` if that is beyond the end."""
+        """The frame that a time names. Raises `ConfigError` if that is beyond the end."""
         if time_s and time_s >= (end_s := self.seconds(self.starts.count)):
             raise ConfigError(
                 f"the time is beyond the end, since the source ends at {end_s:.3f} s: choose an earlier one"
             )
-        return min(floor(self.starts.position(time_s)), self.starts.count - 1)
+        return min(self.starts.frame_at(time_s), self.starts.count - 1)
 
     def seconds(self, frame: int) -> float:
         """The start of a frame, or the end of the source for the index that follows the last."""

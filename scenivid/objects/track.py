@@ -31,7 +31,7 @@ from scenivid.objects.selection import Selection
 
 Progress = Callable[[int, int], None]
 """Called with the finished and the total frames. An exception, such as `Cancelled`, ends the work."""
-TRACKING_VERSION = 1
+TRACKING_VERSION = 3
 """Raise this when the mattes change."""
 _USUAL_S, _LEAST_S = 0.45, 0.11
 """The time from one sample to the next on a CPU, and the same in the fastest motion."""

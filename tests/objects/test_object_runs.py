@@ -1,11 +1,14 @@
 """`--object` in whole runs, with a stand-in for the model."""
 
+import subprocess
 import sys
 from dataclasses import replace
 
 import av
+import cv2
 import numpy as np
 import pytest
+from imageio_ffmpeg import get_ffmpeg_exe
 from PIL import Image
 from shots_clip import check_resumed_and_split_runs
 from small_runs import read_array
@@ -123,6 +126,41 @@ def test_images_and_excerpts_get_the_thing_of_their_source(video, model, tmp_pat
     assert np.abs(render(folder, PLAIN, object=value)[3] - FRAMES[3])[core(REDS[3])].max() <= 1
     image = render(folder / "0.png", replace(PLAIN, codec=None, pixel_format=None), "out.png", object=value)
     assert np.abs(image[0] - FRAMES[0])[core(REDS[0])].max() <= 1
+
+
+def test_a_held_drawing_holds_its_kept_thing(video, model):
+    result = render(video, PLAIN, object=f"{ON_RED}:keep", twos=True)
+    for frame in range(8):
+        shown = range(max(frame - 2, 0), frame + 1)
+        assert any(np.abs(result[frame] - FRAMES[one])[core(REDS[one])].max() <= 1 for one in shown)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["-display_rotation", "90", "-i", "IN", "-c", "copy"],
+        ["-i", "IN", "-vf", "pad=iw:ih+64:0:32", "-c:v", "ffv1"],
+        [
+            "-i",
+            "IN",
+            "-vf",
+            "format=yuv420p10le,setparams=colorspace=bt2020nc:color_primaries=bt2020:color_trc=arib-std-b67",
+            "-c:v",
+            "ffv1",
+        ],
+    ],
+    ids=["rotated", "bars", "hdr"],
+)
+def test_a_point_counts_in_the_frame_as_it_is_shown(video, model, words):
+    source = video.with_name("other.mkv" if "ffv1" in words else "other.mov")
+    arguments = [str(video) if word == "IN" else word for word in words]
+    subprocess.run([get_ffmpeg_exe(), "-v", "error", *arguments, str(source)], check=True)
+    filmed = render(source, PLAIN, style="none", duration="4f")
+    is_red = filmed[..., 0] > filmed[..., 1] + 80
+    y, x = 100 * np.argwhere(is_red[0]).mean(0) / is_red[0].shape
+    kept = render(source, PLAIN, duration="4f", object=f"{x:.1f}%,{y:.1f}%:keep")
+    middle = cv2.erode(np.uint8(is_red[3]), np.ones((9, 9))) > 0
+    assert np.abs(kept - filmed)[3][middle].max() <= 2 < np.abs(kept - filmed)[3].mean()
 
 
 def test_a_thing_that_an_excerpt_lacks_gets_a_note(video, model):

@@ -76,6 +76,9 @@ class ColourSam:
         part = whole & (np.abs(np.arange(len(image)) - row) < 5)[:, None]
         return [_guess(part, 0.5), _guess(part, 0.6), _guess(whole, 0.9), _guess(whole, 0.8)]
 
+    def refine(self, features, points, box, mask):
+        return _guess(mask, 1.0)
+
     def remember(self, features, mask):
         return {"colour": features["image"][mask].mean(0), "centre": np.argwhere(mask).mean(0)}
 
