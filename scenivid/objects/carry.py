@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from itertools import pairwise
+from typing import cast
 
 import cv2
 import numpy as np
@@ -48,13 +49,13 @@ class Footage:
 
     def __init__(self, images: Sequence[Image]) -> None:
         self.images = images
-        self.size = images[0].shape[:2]
+        self.size: tuple[int, int] = images[0].shape[:2]
         small = working_size(*self.size, _FLOW_SIDE)
         estimator = Dis(Effort.SPARSE)
 
         @cache
         def grey(index: int) -> Grey:
-            return resize(cv.cvtColor(images[index], cv2.COLOR_RGB2GRAY), small)
+            return cast(Grey, resize(cv.cvtColor(images[index], cv2.COLOR_RGB2GRAY), small))
 
         # Half precision, since every flow of these frames is kept.
         self._flow = cache(lambda one, other: estimator.between(grey(one), grey(other)).astype(np.float16))

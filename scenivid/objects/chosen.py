@@ -75,15 +75,14 @@ class ObjectTracks:
 
         request, assigned = self._request, []
         settings, path = request.settings, self._source.reader.info.path
-        for thing, (edit, track) in zip(things, self._list(settings), strict=True):
+        for thing, (_, track) in zip(things, self._list(settings), strict=True):
+            time_s = Fraction(self._source.seconds(track.frame))
+            search = FaceSearch(path, time_s, request.reading, settings.lut, allow_face_models(settings))
             roles = []
-            if edit.action not in CEL_ACTIONS:
-                time_s, extras = Fraction(self._source.seconds(track.frame)), allow_face_models(settings)
-                search = FaceSearch(path, time_s, request.reading, settings.lut, extras)
-                for number, place in search.places.items():
-                    if contains_face(track.selected / np.float32(255), place.head):
-                        survey, role = survey.include(search.read_appearance(number, models, parser))
-                        roles.append(role)
+            for number, place in search.places.items():
+                if contains_face(track.selected / np.float32(255), place.head):
+                    survey, role = survey.include(search.read_appearance(number, models, parser))
+                    roles.append(role)
             assigned.append(replace(thing, roles=roles))
         return assigned, survey
 

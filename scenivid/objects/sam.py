@@ -69,12 +69,12 @@ class Sam:
             prompt_encoder_config={"image_size": side},
             vision_config={"backbone_feature_sizes": [[side // stride] * 2 for stride in (4, 8, 16)]},
         )
-        model = transformers.Sam2VideoModel(config)
+        model: Any = transformers.Sam2VideoModel(config)
         try:
             model.load_state_dict(load_file(weights))
         except (OSError, RuntimeError, SafetensorError) as exc:
             raise CheckpointError(f"{weights} can't be loaded ({first_line(exc)}): delete it") from exc
-        self._model: Any = model.eval().to(self._device)
+        self._model = model.eval().to(self._device)
         self._session_class: Any = transformers.Sam2VideoInferenceSession
 
     def encode(self, image: Image) -> Features:

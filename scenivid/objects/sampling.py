@@ -101,7 +101,8 @@ class Sampler:
     def _resume(self, before: Stretch) -> _Sample:
         """Begin with what is cached, so that tracking gives the same result after an interruption."""
         matte, rival = (
-            one if one is None else one / np.float32(255) for one in (before.mattes[-1], before.rival)
+            None if one is None else np.divide(one, 255, dtype=np.float32)
+            for one in (before.mattes[-1], before.rival)
         )
         memory = None if matte is None else self.sam.remember(self.encode(0), matte > 0.5)
         return _Sample(matte, memory, rival)

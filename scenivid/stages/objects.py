@@ -79,14 +79,14 @@ def contains_face(matte: Plane | None, face: HeadPlace) -> bool:
 
 
 def spare_faces(things: Sequence[Thing], choose: Chooser | None) -> Chooser:
-    """Leave a face undrawn if it lies on a cel, or if it was selected and is kept.
+    """Leave a face undrawn if it was selected, other than for `only`.
 
-    A kept thing needs both its matte and the face's role, so neither uncovers anybody by being wrong.
+    That needs both the thing's matte and the face's role, so neither uncovers anybody by being wrong.
     """
 
     def choose_spared(pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | None:
         for thing in things:
-            may_spare = person.role in thing.roles if thing.action == "keep" else thing.action != "only"
+            may_spare = thing.action != "only" and person.role in thing.roles
             if may_spare and contains_face(thing.matte(pts), person.place):
                 return None
         return choose(pts, person, everybody) if choose else CharacterChoices()

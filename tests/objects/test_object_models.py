@@ -86,6 +86,14 @@ def test_a_drawn_thing_gets_no_face_and_no_paint_of_skin(render, monkeypatch):
     assert red > green
 
 
+@needs_faces
+def test_a_cel_that_spreads_over_faces_leaves_them_drawn(render, monkeypatch):
+    drawn = []
+    monkeypatch.setattr(Faces, "_draw", lambda *_: drawn.append(True))
+    render(PORTRAITS, f"{CORNER}@0:draw", count=2, quality="best")
+    assert len(drawn) == 4
+
+
 def test_a_drawn_thing_does_not_become_sky(render, monkeypatch):
     monkeypatch.setattr(layers, "sky_segmenter", lambda: by_colour)
     image = np.full((96, 128, 3), (110, 160, 235), np.uint8)
