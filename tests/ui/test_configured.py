@@ -15,6 +15,7 @@ from servers import h264_clip
 from test_cast import client as client
 from test_cast import upload
 
+from scenivid import list_shots
 from scenivid.cli import main
 from scenivid.errors import ConfigError
 from scenivid.machine.paths import config_file
@@ -78,6 +79,21 @@ def test_a_misspelt_key_is_named(text):
     configure(text)
     with pytest.raises(ConfigError, match=r"did you mean .*face-recognition"):
         Choices().job_settings()
+
+
+def test_the_timeline_and_the_check_of_entries_have_the_cuts_of_a_job_with_a_lut(client, tmp_path):
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=24, black=6))
+    query = {"source": source, "start": 0, "end": 1}
+    assert client.get("/api/cuts", params=query).json()["cuts"] == [0.25]
+
+    (tmp_path / "black.cube").write_text(BLACK_LUT)
+    configure(f"lut = '{tmp_path / 'black.cube'}'")
+    assert len(list_shots(tmp_path / "a.mp4", lut=tmp_path / "black.cube")) == 1
+    assert client.get("/api/cuts", params=query).json()["cuts"] == []
+    shots = [{"at": "5f", "exposure": 1}, {"at": "6f", "exposure": 2}]
+    assert (
+        "the same shot" in client.post("/api/jobs", json={"source": source, "shots": shots}).json()["error"]
+    )
 
 
 def test_previews_apply_a_configured_lut_without_a_restart(client, tmp_path):

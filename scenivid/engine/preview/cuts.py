@@ -73,12 +73,12 @@ def find_last_cut(
     return start
 
 
-def check_entries(source: Footage, entries: Iterable[ShotEntry], title: str) -> None:
+def check_entries(source: Footage, entries: Iterable[ShotEntry], title: str, lut: Path | None) -> None:
     """Raise the `ConfigError` that a run would raise for these entries, as far as that is quick."""
     clock = FrameClock(source.path, source.reading, title, cached_scan(source.path))
     located = locate_entries(entries, clock)
     with open_at(_skipping_damage(source), None) as reader:
-        cuts = SourceCuts(reader, source.reading, edits=list_edits(located))
+        cuts = SourceCuts(reader, source.reading, lut, list_edits(located))
         check_shots_differ(located, partial(cuts.separate, deadline=time.monotonic() + _CHECK_WAIT_S))
 
 

@@ -10,6 +10,7 @@ from fastapi import APIRouter, Depends, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
 from pydantic import Field
 
+from scenivid.engine.configuration import read_configured
 from scenivid.engine.preview.cuts import check_entries
 from scenivid.engine.shots.entries import read_entries
 from scenivid.errors import ConfigError, InputError
@@ -57,7 +58,7 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         choices = body.choices(is_job=True)
         source = service.sources.find(user, body.source, choices)
         if entries := read_entries(choices.shots):
-            check_entries(source, entries, source.title)
+            check_entries(source, entries, source.title, read_configured(["lut"]).get("lut"))
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 

@@ -15,6 +15,7 @@ from fastapi.responses import Response
 from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 
+from scenivid.engine.configuration import read_configured
 from scenivid.engine.preview.cuts import MAX_CUT_SEARCH_S, cuts_between
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
@@ -152,9 +153,9 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"
     )
     def cuts(source: str, start: QueryTime, end: QueryTime, user: User) -> dict[str, list[float]]:
-        times = resolve_request(service.sources, user, source, {"at": [start, end]})["at"]
+        start_s, end_s = resolve_request(service.sources, user, source, {"at": [start, end]})["at"]
         file = service.sources.find(user, source, Choices())
-        return {"cuts": cuts_between(file, *times)}
+        return {"cuts": cuts_between(file, start_s, end_s, read_configured(["lut"]).get("lut"))}
 
     @router.post(
         "/previews",
