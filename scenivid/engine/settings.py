@@ -10,12 +10,11 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.configuration import add_configured
 from scenivid.engine.keywords import check_keywords, check_toml_value, convert_rates, convert_times
-from scenivid.engine.people.face_point import check_characters, check_face_points, resolve_points
+from scenivid.engine.people.face_point import resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
-from scenivid.engine.shots.entries import ShotEntry, read_entries
+from scenivid.engine.shots.entries import POINT_CHECKS, ShotEntry, read_entries
 from scenivid.errors import ArgumentTypeError, ConfigError
 from scenivid.machine.arguments import check_flag_fields, convert_path_fields, describe_value
-from scenivid.objects.selection import check_objects
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -56,9 +55,8 @@ class StylizeSettings(SettingsFields):
         convert_times(self)
         convert_rates(self)
         check_options(self)
-        object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
-        object.__setattr__(self, "character", check_characters(self.character))
-        object.__setattr__(self, "object", check_objects(self.object))
+        for name, check in POINT_CHECKS.items():
+            object.__setattr__(self, name, check(getattr(self, name)))
         object.__setattr__(self, "shots", read_entries(self.shots))
         check_flag_fields(self, SettingsFields)
         if self.sky is not None:
@@ -204,7 +202,7 @@ def resolve_times(source: Path, settings: StylizeSettings) -> StylizeSettings:
     clock = FrameClock(source, settings.reading)
     start, duration = clock.span(settings.start, settings.duration, settings.end)
     times: dict[str, Any] = {"start": start, "duration": duration, "end": None}
-    for name in "keep_face", "character", "object":
+    for name in POINT_CHECKS:
         times[name] = resolve_points(getattr(settings, name), clock) or None
     is_resolved = all(repr(getattr(settings, name)) == repr(times[name]) for name in times)  # also in type
     return settings if is_resolved else replace(settings, **times)

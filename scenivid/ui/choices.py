@@ -16,19 +16,12 @@ from pydantic import Field, StrictBool
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.default_style import default_style, find_unwanted_effects
-from scenivid.engine.people.face_point import (
-    add_time,
-    check_characters,
-    check_face_points,
-    list_points,
-    split_namings,
-)
+from scenivid.engine.people.face_point import add_time, list_points, split_namings
 from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
-from scenivid.engine.shots.entries import errors_at, read_entries
+from scenivid.engine.shots.entries import POINT_CHECKS, errors_at, read_entries
 from scenivid.errors import ConfigError
 from scenivid.machine.arguments import is_number
 from scenivid.machine.shell import format_command
-from scenivid.objects.selection import check_objects
 from scenivid.options import LOOK_OPTIONS, OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
@@ -56,7 +49,6 @@ PAINTED = "painted"
 _ALWAYS_SET = ("strength", "consistency", "inference_size")
 """The options of a style that can't be None."""
 _UPLOAD_OPTIONS = ("sky", "mask", "like")
-_POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters, "object": check_objects}
 _MAX_KEYFRAMES = 200
 _Keyframe = Annotated[str, Field(pattern=rf"^{UPLOAD}[^@]*(@[0-9]{{1,6}}(\.[0-9]{{1,20}})?s?)?$")]
 _Upload = Annotated[str | None, Field(pattern=f"^{UPLOAD}", description="an upload")]
@@ -154,10 +146,10 @@ class Choices(_StyleOptions):
         name = str(info.field_name)
         return None if value is None is getattr(cls, name) else OPTIONS[name].check(name, value)
 
-    @pydantic.field_validator(*_POINT_CHECKS, mode="plain")
+    @pydantic.field_validator(*POINT_CHECKS, mode="plain")
     @classmethod
     def _check_points(cls, value: object, info: pydantic.ValidationInfo) -> tuple[str, ...] | None:
-        return _POINT_CHECKS[str(info.field_name)](value)
+        return POINT_CHECKS[str(info.field_name)](value)
 
     def __post_init__(self) -> None:
         if self.painted:
@@ -168,12 +160,8 @@ class Choices(_StyleOptions):
             raise ConfigError("propagation says how keyframes are moved, so it needs painted")
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
-        vars(self).update(
-            keep_face=self._add_times(self.keep_face),
-            character=self._add_times(self.character),
-            object=self._add_times(self.object),
-            shots=check_entries(self.shots or ()),
-        )
+        points = {name: self._add_times(getattr(self, name)) for name in POINT_CHECKS}
+        vars(self).update(points, shots=check_entries(self.shots or ()))
 
     def _add_times(self, values: tuple[str, ...] | None) -> tuple[str, ...] | None:
         """Give each point a time, because previews have no `start` to default to."""
@@ -281,7 +269,7 @@ class Choices(_StyleOptions):
             if is_number(value):
                 value = exact_time(value) if OPTIONS[name].kind == "time" else round(value, 6)
             is_set = value is not None and (name in STYLE_OPTIONS or value != item.default)
-            if is_set and name in (*OPTIONS, *_POINT_CHECKS):
+            if is_set and name in (*OPTIONS, *POINT_CHECKS):
                 options[name] = files.get(name, value)
         return options
 

@@ -55,7 +55,7 @@ def find_shots(source: Path, settings: StylizeSettings) -> list[Shot]:
     edits = list_edits(locate_entries(shot_entries(settings), FrameClock(source, settings.reading)))
     with open_video(source, "pyav", how=settings.reading) as reader:
         assert reader.seconds is not None
-        reader.watcher = cuts = SourceCuts(reader, settings.reading, settings.lut, edits)
+        cuts = SourceCuts.watch(reader, settings.reading, settings.lut, edits)
         if not cuts.is_complete:
             deque(reader.sdr_frames_at(()), 0)  # unlike the list's own search, this reports damage
         firsts = [0, *cuts.between(0, len(reader.seconds) - 1)]

@@ -27,7 +27,7 @@ from scenivid.video.frame_clock import FrameClock
 
 KEYFRAME_KEYS = "painted", "propagation"
 _KEYS = ("at", "cut", *KEYFRAME_KEYS, *(name.replace("_", "-") for name in LOOK_OPTIONS))
-_POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters, "object": check_objects}
+POINT_CHECKS = {"keep_face": check_face_points, "character": check_characters, "object": check_objects}
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class ShotEntry:
     @property
     def look_key(self) -> str:
         """Entries with the same key give the same settings. A point defaults to the time of its entry."""
-        has_points = any(name in self.options for name in _POINT_CHECKS)
+        has_points = any(name in self.options for name in POINT_CHECKS)
         return repr((self.options, self.at if has_points else None, self.index))
 
     def as_json(self) -> dict[str, Any]:
@@ -178,8 +178,8 @@ def _check_option(name: str, value: Any, folder: Path) -> Any:
         return value
     if name not in LOOK_OPTIONS:
         raise _refuse_key(key, name in OPTIONS)
-    if name in _POINT_CHECKS:
-        return _POINT_CHECKS[name](value)
+    if name in POINT_CHECKS:
+        return POINT_CHECKS[name](value)
     option = OPTIONS[name]
     is_file = option.kind in ("file", "path")
     if is_file and value in (None, "none"):

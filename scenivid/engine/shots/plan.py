@@ -309,7 +309,7 @@ class ShotPlanner:
 
     def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
         # Each of a worker's parts plans again, so entries with the same options are resolved once.
-        distinct = {entry.look_key: entry for entry in entries.values() if entry.options}
+        distinct = {entry.look_key: entry for entry in entries.values()}
         weights = self.journal.fingerprint.settings["network"]
         cast = self.journal.fingerprint.settings.get("cast")
         digests = digest_looks(self.source, self.settings, weights, distinct.values(), cast=cast)
