@@ -1,61 +1,73 @@
-"""Count the beards and glasses that the tracker finds in the held-out fifth of FACES, from one view each.
+"""Count the beards, glasses and grins that are drawn on held-out heads, from one view each.
 
-PYTHONPATH=train python eval/people_accessories.py FACES
+PYTHONPATH=train python eval/people_accessories.py DATA
 """
 
 from __future__ import annotations
 
 import argparse
 from collections import defaultdict
+from collections.abc import Iterator
 from pathlib import Path
 
-import cv2
 import numpy as np
+from face_rig import FaceRig
 from faces import new_layer, scenes_of
-from people.labels import read_rgb
-from person_colours.calibration import DARK_FROM
-from person_colours.heads import read_heads
-from subjects.descriptions import read_descriptions
+from person_colours.heads import TONE_GROUPS
+from subjects.bearded_heads import BeardedHead, read_bearded_heads
 
-from scenivid.perception.faces.accessories import Accessories
+from scenivid.anime.faces.character import Character
+from scenivid.imaging.filters import to_uint8
 
-_SCALES = 1.0, 0.5
-"""Faces are about 100 pixels wide at the first."""
+_CROP_UNITS = 6.5
+_NEAR = 0.15
+"""The distance from the middle of a crop, in its sides, within which a face is the labelled one."""
 
 
-def report(folder: Path, scale: float) -> None:
-    """Print how many of those with a trait keep it, and how many of the others gain it."""
-    rig = new_layer()
-    results = defaultdict(list)
-    for head in (one for one in read_heads("test") if one.file.startswith("people/faces/")):
-        path = folder / Path(head.file).name
-        rig(
-            next(
-                scenes_of(
-                    [cv2.resize(read_rgb(path), None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)]
-                )
-            )
-        )
-        persons = sorted(rig.people.persons, key=lambda one: np.hypot(*one.place.centre - 0.5))
-        found = persons[0].accessories if persons else Accessories()
-        label = read_descriptions(folder)[path.stem]
-        skin = "darker" if head.tone >= DARK_FROM else "lighter"
-        if label.facial_hair != "stubble":
-            results["beard", label.has_beard, skin].append(found.beard.on)
-        results["glasses", label.glasses != "none", skin].append(found.glasses.on)
-        if label.glasses != "none":
-            results["dark lenses", label.glasses == "dark", skin].append(found.dark_lenses.on)
-    for (trait, is_worn, skin), decisions in sorted(results.items()):
-        outcome = "kept" if is_worn else "gained"
-        print(f"scale {scale}, {trait} {outcome}, {skin} skin: {sum(decisions)} of {len(decisions)}")
+def draw_head(rig: FaceRig, one: BeardedHead, data: Path, pixels: int) -> Character | None:
+    """The character of a labelled head; None if it isn't tracked."""
+    rig(next(scenes_of([to_uint8(one.head.crop(data, pixels, _CROP_UNITS))])))
+    near = (person for person in rig.people.persons if np.hypot(*person.place.centre - 0.5) < _NEAR)
+    return next((rig.characters.get(person.track) for person in near if person.track is not None), None)
+
+
+def judge(one: BeardedHead, character: Character) -> Iterator[tuple[str, bool]]:
+    """Each question that applies to a head, with its answer."""
+    attire, hair = character.attire, character.matte.facial_hair
+    drawn = hair.cut if hair and attire.beard else "none"
+    if one.facial_hair == "none":
+        yield "Bare faces that get hair", drawn != "none"
+    elif one.facial_hair == "moustache":
+        yield "Moustaches found", drawn != "none"
+        yield "Moustaches that become a beard", drawn in ("goatee", "full")
+    elif one.facial_hair != "stubble":
+        yield "Beards found", drawn != "none"
+        yield "Beards that become a moustache", drawn == "moustache"
+    if one.glasses:
+        yield "Glasses invented" if one.glasses == "none" else "Glasses found", bool(attire.glasses)
+    if one.glasses in ("clear", "dark"):
+        yield f"Dark lenses {'found' if one.glasses == 'dark' else 'invented'}", bool(attire.dark_lenses)
+    if one.grin != "unsure" and character.visibility.mouth.on:
+        expression = character.expression
+        grins = expression.parted and expression.smile > 0.5
+        yield "Grins found" if one.grin == "yes" else "Grins invented", grins
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("faces", type=Path, help="folder with the images and their labels.csv")
-    folder = parser.parse_args().faces
-    for scale in _SCALES:
-        report(folder, scale)
+    parser.add_argument("data", type=Path, help="the folder that scenivid/weights/accessories.md describes")
+    parser.add_argument("--pixels", type=int, default=288, help="a crop's side; the face is a third of it")
+    args = parser.parse_args()
+    rig = new_layer()
+    answers: dict[str, dict[str, list[bool]]] = defaultdict(lambda: {group: [] for group in TONE_GROUPS})
+    for one in read_bearded_heads(args.data):
+        if one.is_held_out and (character := draw_head(rig, one, args.data, args.pixels)):
+            group = next(name for name, tones in TONE_GROUPS.items() if one.head.tone in tones)
+            for question, answer in judge(one, character):
+                answers[question][group].append(answer)
+    print("| Tone on Monk's scale |", *(f"{group} |" for group in TONE_GROUPS))
+    for question, groups in sorted(answers.items()):
+        print(f"| {question} |", *(f"{sum(own)} of {len(own)} |" for own in groups.values()))
 
 
 if __name__ == "__main__":

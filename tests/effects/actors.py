@@ -15,7 +15,16 @@ from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception import people_parser as parts
 from scenivid.perception import people_tracker
-from scenivid.perception.faces import accessories, eye_votes, head, landmarks, placement, tracking
+from scenivid.perception.faces import (
+    accessories,
+    expression,
+    eye_votes,
+    facial_hair,
+    head,
+    landmarks,
+    placement,
+    tracking,
+)
 from scenivid.perception.faces import face as mesh
 from scenivid.perception.faces.detection import FaceDetection
 from scenivid.pixels import Clip
@@ -138,6 +147,8 @@ class Studio:
         monkeypatch.setattr("scenivid.engine.people.surveyor.search_frame", self.detect)
         monkeypatch.setattr("scenivid.stages.overlays.faces.search_squares", self.detect)
         monkeypatch.setattr(accessories, "classify_accessories", self.classify)
+        monkeypatch.setattr(facial_hair, "classify_cut", self.classify_cut)
+        monkeypatch.setattr(expression, "rate_grin", lambda _: 0.0)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(eye_votes, "detect_eyes", self.detect_eyes)
         monkeypatch.setattr(people_tracker, "parse_head", self.parse_head)
@@ -198,6 +209,10 @@ class Studio:
     def classify(self, head, cover):
         wears = (self.nearest(head.face.points[168, :2]) or Actor()).wears
         return np.float32([wears in ("beard", "moustache"), "glasses" in wears, wears == "sunglasses"])
+
+    def classify_cut(self, head):
+        wears = (self.nearest(head.face.points[168, :2]) or Actor()).wears
+        return "full" if wears == "beard" else "moustache"
 
     def nearest(self, place):
         near = [

@@ -10,8 +10,8 @@ from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.perception.faces import accessories
-from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES
+from scenivid.perception.faces import accessories, facial_hair
+from scenivid.perception.people_parser import EYE, GLASSES
 
 CHIN = np.s_[140:144, 96:104]
 EAR = np.s_[84:100, 141:149]
@@ -55,7 +55,7 @@ def test_a_beard_follows_the_filmed_hair_within_the_parsers_region(studio):
     goatee = studio.scene(actor, retouch=shave_sides)
     FaceRig(lambda _: rig.people.faces[0].parts, studio)(goatee)
     x, y = np.int32(actor.face.points[135, :2])
-    assert full.result.luma[y, x] < 0.3 and goatee.result.luma[y, x] > 0.5
+    assert full.result.luma[y, x] < 0.3 and goatee.result.luma[y, x] > 0.4  # a full cut leaves stubble
     assert goatee.result.luma[CHIN].max() < 0.3
 
 
@@ -69,33 +69,38 @@ def test_a_turned_beard_reaches_as_far_as_the_parser_sees_it_below_the_landmarks
     assert abs(draw(studio, scene)[y + 4, x] - HAIR).max() < 0.05
 
 
-def draw_chin_patch(studio, monkeypatch, skin, factors, belief):
-    """Draw a face with a patch on its chin that the parser takes for skin, and whose beard has `belief`."""
-    monkeypatch.setattr(accessories, "classify_accessories", lambda *_: np.float32([belief, 0, 0]))
+def draw_found(studio, monkeypatch, actor, cut):
+    """The character and the image of an actor on whom the accessory model finds this cut."""
+    monkeypatch.setattr(accessories, "classify_accessories", lambda *_: np.float32([cut != "none", 0, 0]))
+    monkeypatch.setattr(facial_hair, "classify_cut", lambda _: cut)
+    (rig := FaceRig(studio.parser, studio))(scene := studio.scene(actor, cut=True))
+    return rig.characters[0], scene.result.luma
+
+
+@pytest.mark.parametrize("skin", [Actor.skin, DARK_SKIN])
+@pytest.mark.parametrize("cut", ["goatee", "full"])
+def test_a_beard_that_the_parser_misses_does_not_become_a_moustache(studio, monkeypatch, skin, cut):
     actor = Actor(y=50, unit=60, skin=skin)
-    x, y = np.int32(actor.face.points[152, :2]).tolist()
-    colour = (255 * np.multiply(skin, factors)).tolist()
-    (bare := FaceRig(studio.parser, studio))(plain := studio.scene(actor))
-    parts = bare.people.faces[0].parts.copy()
-    parts[FACIAL_HAIR] = 0.25 * parts[FACE]
-    scene = studio.scene(actor, retouch=lambda rgb: cv2.ellipse(rgb, (x, y), (26, 12), 0, 0, 360, colour, -1))
-    scene = replace(scene, result=plain.source.copy())
-    (rig := FaceRig(lambda _: parts, studio))(scene)
-    return rig.characters[0], scene.result.luma[:, x - 4 : x + 4] / plain.source.luma[y - 15, x], y
+    _, bare = draw_found(studio, monkeypatch, actor, "none")
+    character, luma = draw_found(studio, monkeypatch, actor, cut)
+    chin, jaw, lip = ((luma / bare)[y - 4, x] for x, y in np.int32(actor.face.points[[152, 136, 167], :2]))
+    assert character.matte.facial_hair.cut == cut
+    assert chin < 0.8 and (jaw < 0.9) == (cut == "full") and lip > 0.95
 
 
-@pytest.mark.parametrize("skin", [Actor.skin, (0.45, 0.29, 0.21)])
-def test_a_tuft_that_the_models_doubt_is_drawn_as_a_goatee_with_a_thin_moustache(studio, monkeypatch, skin):
-    character, luma, chin = draw_chin_patch(studio, monkeypatch, skin, (0.3, 0.45, 0.6), belief=0.3)
-    hair = character.matte.facial_hair
-    assert hair.cut == "goatee" and hair.moustache_thickness < 0.2
-    assert luma[chin - 8 : chin + 4].max() < 0.6
+@pytest.mark.parametrize("cut", ["moustache", "goatee", "full"])
+def test_only_the_cut_that_the_model_finds_is_drawn_of_what_the_parser_marks(studio, monkeypatch, cut):
+    actor = Actor(y=50, unit=60, wears="beard")
+    character, luma = draw_found(studio, monkeypatch, actor, cut)
+    chin, jaw = (luma[y, x] < 0.3 for x, y in np.int32(actor.face.points[[199, 135], :2]))
+    assert character.matte.facial_hair.cut == cut
+    assert (chin, jaw) == (cut != "moustache", cut == "full")
 
 
-@pytest.mark.parametrize(("factors", "belief"), [((0.45, 0.42, 0.42), 0.3), ((0.3, 0.45, 0.6), 0.02)])
-def test_neither_a_shadow_nor_a_grey_patch_alone_becomes_a_beard(studio, monkeypatch, factors, belief):
-    character, *_ = draw_chin_patch(studio, monkeypatch, Actor.skin, factors, belief)
-    assert not character.attire.beard
+@pytest.mark.parametrize(("belief", "views", "is_drawn"), [(0.8, 1, False), (0.8, 3, True), (0.95, 1, True)])
+def test_a_single_view_must_be_surer_of_a_beard_than_several(belief, views, is_drawn):
+    view = accessories.Accessories(evidence=np.array([belief, 0, 0]), views=np.ones(3))
+    assert accessories.Accessories.combine([view] * views, [1] * views).beard.on == is_drawn
 
 
 def test_lenses_behind_which_the_parser_sees_both_eyes_are_not_drawn_dark(studio):
@@ -107,31 +112,6 @@ def test_lenses_behind_which_the_parser_sees_both_eyes_are_not_drawn_dark(studio
     for parse, is_dark in (studio.parser, True), (parser, False):
         (rig := FaceRig(parse, studio))(studio.scene(Actor(wears="sunglasses")))
         assert rig.characters[0].attire.dark_lenses == is_dark
-
-
-@pytest.mark.parametrize(
-    ("doubt", "darkening", "stays"), [(0.01, 0.75, True), (0.01, 1, False), (0, 0.75, False)]
-)
-def test_a_thin_moustache_stays_if_it_was_filmed_and_the_parser_suspects_it(studio, doubt, darkening, stays):
-    actor = Actor(y=60, unit=60)
-    points = actor.face.points[:, :2]
-    path = np.int32(
-        0.65 * points[[185, 40, 37, 267, 270, 409]] + 0.35 * points[[206, 203, 97, 326, 423, 426]]
-    )
-
-    def parser(rgb):
-        parts = studio.parser(rgb)
-        parts[FACIAL_HAIR] += doubt * parts[FACE]
-        return parts
-
-    def moustache(image):
-        return cv2.polylines(image, [path], False, np.multiply(actor.skin, 255 * darkening).tolist(), 3)
-
-    (rig := FaceRig(parser, studio))(studio.scene(actor))
-    scene = replace(studio.scene(actor, retouch=moustache), result=studio.scene(actor).result)
-    FaceRig(lambda _: rig.people.faces[0].parts, studio)(scene)
-    x, y = np.int32(0.65 * points[39] + 0.35 * points[98])
-    assert (scene.result.luma[y, x] < 0.85 * scene.result.luma[y - 15, x - 15]) == stays
 
 
 @pytest.mark.parametrize("skin", [Actor.skin, DARK_SKIN])

@@ -13,7 +13,9 @@ from face_rig import FaceRig
 from scenivid.anime.character_choices import CharacterChoices, Design
 from scenivid.anime.faces.design_choice import cast_design, choose_design
 from scenivid.anime.faces.eye_designs import DESIGNS, mix_designs
+from scenivid.perception.faces import expression
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
+from scenivid.perception.faces.face import Face
 
 
 class Laugher(Actor):
@@ -165,6 +167,34 @@ def test_a_small_soft_grin_shows_teeth(film):
     image, _ = film(actor, retouch=lambda image: cv2.GaussianBlur(image, (0, 0), 0.8))
     x, y = actor.face.points[13, :2].astype(int)
     assert image[y - 2 : y + 4, x, 2].max() > 1.3 * actor.skin[2]
+
+
+def test_a_smile_is_as_broad_in_profile_as_from_the_front(film, monkeypatch):
+    levels = []
+    for yaw, filmed in (0.0, 0.8), (0.85, 0.36), (0.85, 0.0):
+        monkeypatch.setattr(Face, "smile", filmed)
+        levels.append(film(replace(NEAR, yaw=yaw))[1].expression.smile)
+    assert levels == pytest.approx([0.8, 0.8, 0], abs=0.05)
+
+
+@pytest.mark.parametrize("skin", [Actor.skin, (0.33, 0.21, 0.16)])
+@pytest.mark.parametrize(("unit", "yaw", "is_drawn"), [(40, 0, True), (70, 0.6, True), (70, 0, False)])
+def test_a_grin_that_an_unreliable_mesh_misses_gets_its_teeth(film, monkeypatch, skin, unit, yaw, is_drawn):
+    monkeypatch.setattr(expression, "rate_grin", lambda _: 0.9)
+    actor = Actor(y=50, unit=unit, yaw=yaw, skin=skin)
+    image, character = film(actor)
+    x, y = actor.face.points[13, :2].astype(int)
+    assert (image[y - 2 : y + 8, x, 2].max() > 1.4 * skin[2]) == is_drawn
+    assert (character.expression.smile > 0.7) == is_drawn
+
+
+@pytest.mark.parametrize(("usual", "stray"), [(0.05, 0.9), (0.9, 0.05)])
+def test_one_stray_frame_neither_begins_nor_ends_a_grin(film, monkeypatch, usual, stray):
+    ratings = iter([usual, stray])
+    monkeypatch.setattr(expression, "rate_grin", lambda _: next(ratings, usual))
+    monkeypatch.setattr(expression, "_GRIN_SPACING_S", 0.0)
+    assert film(NEAR, NEAR)[1].expression.grin.shown.level == round(usual)
+    assert next(ratings, None) is None
 
 
 def test_a_smooth_face_is_young_whatever_its_proportions(film, monkeypatch):

@@ -1,150 +1,284 @@
-"""Train the accessory model on the parser's data, on one thread. Repeating the command resumes it.
+"""Fine-tune the accessory model, on one thread. Repeating the command resumes it.
 
-PYTHONPATH=train python -m subjects.accessories data/subjects --faces FACES --out runs/accessories
+PYTHONPATH=train python -m subjects.accessories DATA --start start.safetensors --out runs/accessories
 """
 
 from __future__ import annotations
 
 import argparse
 import logging
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
 import numpy as np
 import torch
-from people.labels import read_label, read_rgb
+from numpy.random import Generator
+from people.labels import SKIN
+from people.variants import with_glasses
+from person_colours.heads import TONE_GROUPS
 from person_colours.network import HeadProgram, Recipe, TrainableHeadNetwork
 from person_colours.samples import MARGIN, film
 from torch import Tensor
 from torch.nn.functional import softplus
 
+from scenivid.effects.layers import face_models
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.filters import to_uint8
+from scenivid.imaging.geometry import Array, View, invert
 from scenivid.perception.faces.accessory_model import CROP_PX, CROP_UNITS, OUTPUTS, WEIGHTS, normalise
-from scenivid.perception.faces.landmarks import with_mesh_eyes
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head_network import HeadNetwork
+from scenivid.perception.faces.landmarks import settle, transform, with_mesh_eyes
+from scenivid.perception.faces.placement import FOUND
+from scenivid.perception.people import MESH_SIDE, PeopleModels
+from scenivid.perception.segmenter import read_weights
+from scenivid.pixels import Clip
 from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.card import ModelCard
 from scenivid.training.recipe import RunSettings
-from scenivid.training.run.acceleration import MixedPrecision
 from scenivid.training.run.loop import train
-from subjects.descriptions import Description, read_descriptions
-from subjects.faces import crop, locate_face, square_around
-from subjects.labels import EYE_LABELS, Label
-from subjects.prepare import FACE_CROP, FACES_ACROSS
+from subjects import lower_face
+from subjects.bearded_heads import BeardedHead, read_bearded_heads
+from subjects.faces import hull
 
 _RECIPE = Recipe(
-    run=RunSettings(steps=3200, checkpoint_minutes=2, log_every=100, tensorboard=False),
-    encoder_rate=3e-3,
+    run=RunSettings(steps=1900, checkpoint_minutes=2, log_every=100, tensorboard=False),
+    learning_rate=1.5e-3,
+    encoder_rate=2e-3,
     frozen=("stem", "block0", "block1", "depthwise"),
-    mixup=0.15,
+    mixup=0.1,
     average=0.997,
 )
 _SHARES = {
-    "faces": 44,
-    "heads": 20,
-    "covered": 12,
-    "street-faces": 7,
-    "everyday-faces": 5,
-    "glasses": 5,
-    "false-beards": 7,
+    "bare": 0.33,
+    "decoy": 0.17,
+    "pasted skin": 0.05,
+    "filmed": 0.25,
+    "whitened": 0.03,
+    "pasted": 0.09,
+    "drawn": 0.08,
 }
-_BEARDED_WEIGHT = 2.0
-"""How often a head with a beard is drawn, relative to the others of its folder."""
-_FACE_UNITS = 2.5
-"""The size of a face in head units."""
-_ABSENT = 0.005
-_PRESENT = 0.06
-"""Limits of a part's area divided by the face's. Between them, its label is unknown."""
+"""Of the samples. The first three have no facial hair."""
+_DECOYS = (
+    lower_face.hold_microphone,
+    lower_face.hold_microphone,
+    lower_face.hold_thing,
+    lower_face.paint_lips,
+    lower_face.shade_jaw,
+)
+_CUTS = ("moustache", "goatee", "full")
+"""Each has the regions of those before it."""
+_DECOY_ON_BEARD = 0.06
+"""The share of beards with a microphone, which would otherwise prove that there is none."""
+_VISIBLE = 0.3
+_LEAST_PX = 70
+"""A change of log RGB, and the pixels that must have it. A fainter beard would teach to invent one."""
+_BLACK = 0.05
+"""Added before a logarithm."""
+_DRAWN_GLASSES = 0.06
+_DARK_LENS = 0.7
+"""The share of the light below which a drawn lens is dark."""
+_FACES_WEIGHT = 3.0
+"""How often a head of FACES is drawn, relative to the others, which are mostly synthetic or young women."""
+_BALANCE = 0.5
+"""1 would draw each cut equally often in each third of the skin tones."""
+_MAX_YAW = 0.75
+"""In radians. Beyond it, the mesh is too rough to draw on."""
+_YAW_SPREAD = 0.08
+"""By about this many radians, the owner of a pasted region may be turned differently."""
+_SEARCH_PX = 256
+_SEARCH_UNITS = 6.5
+"""The side of the crop in which the mesh is placed."""
+_MESH_UNITS = 4.2
+"""The same for the mesh model's first view."""
+
+
+@dataclass(frozen=True, eq=False)
+class Portrait:
+    """A crop with `MARGIN` around one face."""
+
+    rgb: Array
+    """uint8."""
+    face: Face | None
+    """In the crop, if it can be drawn on."""
+    cut: str
+    """As `Description.facial_hair`."""
+    glasses: Array
+    """The probability of glasses, and of dark lenses."""
+    grin: str
+    """As in `BeardedHead`."""
+    tone: int
+    """The index in `TONE_GROUPS`."""
+    weight: float
+
+    @property
+    def image(self) -> Array:
+        """RGB in 0..1."""
+        return np.asarray(self.rgb / np.float32(255))
+
+
+class Pool:
+    """Portraits to draw from, partly balanced by their cut and their tone."""
+
+    def __init__(self, portraits: Sequence[Portrait]) -> None:
+        self._portraits = portraits
+        counts = Counter((one.cut, one.tone) for one in portraits)
+        weights = np.array([one.weight * counts[one.cut, one.tone] ** -_BALANCE for one in portraits])
+        self._probabilities = weights / weights.sum()
+        self._yaws = np.array([one.face.yaw if one.face else np.inf for one in portraits])
+
+    def choose(self, rng: Generator) -> Portrait:
+        return self._portraits[rng.choice(len(self._portraits), p=self._probabilities)]
+
+    def choose_like(self, rng: Generator, face: Face) -> Portrait:
+        """One that is turned like this face."""
+        return self._portraits[abs(self._yaws - rng.normal(face.yaw, _YAW_SPREAD)).argmin()]
 
 
 class AccessoryProgram(HeadProgram):
     """Keeps a crop of each head in memory. Its targets say, for each output, whether it is true and false."""
 
-    def __init__(self, data: Path, descriptions: dict[str, Description]) -> None:
+    def __init__(self, portraits: Sequence[Portrait], start: Path) -> None:
         torch.manual_seed(_RECIPE.run.seed)
-        super().__init__(_RECIPE, TrainableHeadNetwork(load_efficientnet(), dict.fromkeys(OUTPUTS, 1)))
-        self._mixed = MixedPrecision(torch.device("cpu"), "bf16")
-        self._crops: list[np.ndarray] = []
-        self._targets: list[np.ndarray] = []
-        self._probabilities: list[float] = []
-        for folder, share in _SHARES.items():
-            labels = {
-                path: one
-                for path in sorted((data / folder).glob("*.jpg"))
-                if Label.FACE in (one := read_label(path))
-            }
-            self._crops += [_crop_face(path, label) for path, label in labels.items()]
-            targets = [
-                _read_description(descriptions[path.stem]) if folder == "faces" else _read_areas(label)
-                for path, label in labels.items()
-            ]
-            weights = np.array([_BEARDED_WEIGHT ** one[0, 0] for one in targets])
-            self._targets += targets
-            self._probabilities.extend(weights / weights.sum() * share / sum(_SHARES.values()))
+        net = TrainableHeadNetwork(load_efficientnet(), dict.fromkeys(OUTPUTS, 1))
+        weights = read_weights(start)
+        for name in OUTPUTS:  # a new output starts as a copy of the beard's
+            for key in ("{}.weight", "{}.bias", "{}_attention.weight", "{}_attention.bias"):
+                weights.setdefault(key.format(name), weights[key.format("beard")])
+        net.start_from(weights)
+        super().__init__(_RECIPE, net)
+        bare = [one for one in portraits if one.cut == "none"]
+        bearded = [one for one in portraits if one.cut in _CUTS]
+        self._bare, self._bearded = Pool(bare), Pool(bearded)
+        self._bare_meshes = Pool([one for one in bare if one.face])
+        self._bearded_meshes = Pool([one for one in bearded if one.face])
 
-    def _draw(self, rng: np.random.Generator) -> tuple[Tensor, ...]:
-        chosen = rng.choice(len(self._crops), _RECIPE.batch, p=self._probabilities)
-        images = [normalise(film(self._crops[one] / np.float32(255), CROP_PX, rng)) for one in chosen]
-        targets = [self._targets[one] for one in chosen]
+    def _draw(self, rng: Generator) -> tuple[Tensor, ...]:
+        images, targets = [], []
+        for kind in rng.choice([*_SHARES], _RECIPE.batch, p=[*_SHARES.values()]):
+            one = self._make_sample(rng, kind)
+            if one.face and one.cut != "none" and rng.random() < _DECOY_ON_BEARD:
+                one = replace(one, rgb=to_uint8(lower_face.hold_microphone(rng, one.image, one.face)))
+            if one.face and one.glasses[0] < 0.5 and rng.random() < _DRAWN_GLASSES:
+                one = _add_glasses(rng, one, one.face)
+            images.append(normalise(film(one.image, CROP_PX, rng)))
+            targets.append(_list_targets(one))
         return torch.from_numpy(np.stack(images)), torch.from_numpy(np.stack(targets)).float()
 
+    def _make_sample(self, rng: Generator, kind: str) -> Portrait:
+        if kind in ("bare", "filmed"):
+            return (self._bare if kind == "bare" else self._bearded).choose(rng)
+        one = (self._bearded_meshes if kind == "whitened" else self._bare_meshes).choose(rng)
+        face, cut = one.face, one.cut
+        assert face
+        if kind == "decoy":
+            decoy = _DECOYS[rng.integers(len(_DECOYS))]
+            image = decoy(rng, one.image, face)
+            if one.grin == "yes" and decoy in (lower_face.hold_microphone, lower_face.hold_thing):
+                one = replace(one, grin="unsure")
+        elif kind == "whitened":
+            image = lower_face.whiten_beard(rng, one.image, face, cut)
+        elif kind == "drawn":
+            cut = str(rng.choice(_CUTS))
+            image = lower_face.draw_beard(rng, one.image, face, cut)
+        else:
+            owner = (self._bearded_meshes if kind == "pasted" else self._bare_meshes).choose_like(rng, face)
+            assert owner.face
+            # A part of a full beard is a goatee, and there are few real ones.
+            region = "goatee" if owner.cut == "full" and rng.random() < 0.4 else owner.cut
+            if kind == "pasted":
+                cut = region
+            else:
+                region = str(rng.choice(_CUTS))
+            image = lower_face.paste_lower_face(rng, one.image, face, owner.image, owner.face, region)
+        is_faint = (abs(np.log((image + _BLACK) / (one.image + _BLACK))).mean(2) > _VISIBLE).sum() < _LEAST_PX
+        return one if is_faint else replace(one, rgb=to_uint8(image), cut=cut)
+
     def _compute_losses(self, images: Tensor, *targets: Tensor) -> dict[str, Tensor]:
-        with self._mixed.cast():
-            logits = torch.cat(self.net(images), 1).float()
+        logits = torch.cat(self.net(images), 1)
         true, false = targets[0].unbind(2)
         return dict(zip(OUTPUTS, (true * softplus(-logits) + false * softplus(logits)).mean(0), strict=True))
 
 
-def _crop_face(path: Path, label: np.ndarray) -> np.ndarray:
-    centre, side = locate_face(label)
-    for folder in ("heads", "faces"):  # a mesh doesn't grow with the beard, as the labels do
-        if (mesh := path.parent.with_name(folder) / f"{path.stem}.npy").exists():
-            face = with_mesh_eyes(np.load(mesh))
-            centre, side = face.centre, _FACE_UNITS * face.unit
-    if path.parent.name.endswith(("-faces", "covered")):
-        centre, side = np.full(2, FACE_CROP / 2), FACE_CROP / FACES_ACROSS
-    pixels = round(MARGIN * CROP_PX)
-    return crop(
-        read_rgb(path), square_around(centre, MARGIN * CROP_UNITS * side / _FACE_UNITS, pixels), pixels
+def read_portraits(data: Path, models: PeopleModels, start: Path) -> list[Portrait]:
+    """The heads that aren't held out. The starting weights label the glasses that have no label."""
+    teacher = HeadNetwork(start, OUTPUTS[1:3], CROP_PX, "Labelling glasses")
+    heads = [one for one in read_bearded_heads(data) if not one.is_held_out]
+    return [_read_portrait(one, data, models, teacher) for one in heads]
+
+
+def _read_portrait(one: BeardedHead, data: Path, models: PeopleModels, teacher: HeadNetwork) -> Portrait:
+    around = to_uint8(one.head.crop(data, _SEARCH_PX, _SEARCH_UNITS))
+    canvas = Canvas.of(Clip(np.ascontiguousarray(around.transpose(2, 0, 1)[None]), (Fraction(0),)))
+    centre, unit, roll = np.full(2, (_SEARCH_PX - 1) / 2), _SEARCH_PX / _SEARCH_UNITS, 0.0
+    points, presence = settle(models, canvas, View.square(centre, _MESH_UNITS * unit, MESH_SIDE))
+    face = with_mesh_eyes(points)
+    if presence > FOUND:
+        centre, unit, roll = face.centre, face.unit, face.roll
+    view = View.square(centre, MARGIN * CROP_UNITS * unit, round(MARGIN * CROP_PX), roll)
+    if one.glasses:
+        glasses = np.array([one.glasses != "none", one.glasses == "dark"], float)
+    else:
+        logits = teacher(normalise(View.square(centre, CROP_UNITS * unit, CROP_PX, roll).read(canvas)))
+        glasses = 1 / (1 + np.exp(-np.ravel(logits)))
+    is_drawable = presence > FOUND and abs(face.yaw) < _MAX_YAW
+    return Portrait(
+        rgb=to_uint8(view.read(canvas)),
+        face=transform(face, invert(view.matrix)) if is_drawable else None,
+        cut=one.facial_hair,
+        glasses=glasses,
+        grin=one.grin,
+        tone=next(index for index, tones in enumerate(TONE_GROUPS.values()) if one.head.tone in tones),
+        weight=_FACES_WEIGHT if one.glasses else 1.0,
     )
 
 
-def _read_description(one: Description) -> np.ndarray:
-    beard = one.has_beard, one.facial_hair == "none"
+def _add_glasses(rng: Generator, one: Portrait, face: Face) -> Portrait:
+    label = np.uint8(SKIN) * hull(face.points[:, :2], one.rgb.shape[:2])
+    rgb, _ = with_glasses(rng, one.rgb, label, face)
+    eyes = hull(face.eyes.reshape(-1, 2), label.shape)
+    is_dark = rgb[eyes].sum() < _DARK_LENS * one.rgb[eyes].sum()
+    return replace(one, rgb=rgb, glasses=np.array([1.0, is_dark]))
+
+
+def _list_targets(one: Portrait) -> Array:
+    """For each of `OUTPUTS`, the weight with which it is true and false."""
+    glasses, dark = one.glasses
     return np.array(
         [
-            beard,
-            (one.glasses != "none", one.glasses == "none"),
-            (one.glasses == "dark", one.glasses == "clear"),
+            (one.cut != "none", one.cut == "none"),
+            (glasses, 1 - glasses),
+            (glasses * dark, glasses * (1 - dark)),
+            (one.cut in ("goatee", "full"), one.cut == "moustache"),
+            (one.cut == "full", one.cut == "goatee"),
+            (one.grin == "yes", one.grin == "no"),
         ]
     )
 
 
-def _read_areas(label: np.ndarray) -> np.ndarray:
-    counts = np.bincount(label.ravel(), minlength=Label.UNKNOWN)
-    areas = counts / counts[Label.FACE]
-    beard, glasses = (
-        (areas[one] > _PRESENT, areas[one] < _ABSENT) for one in (Label.FACIAL_HAIR, Label.GLASSES)
-    )
-    eyes = areas[EYE_LABELS].sum()
-    dark = glasses[0] and eyes + areas[Label.ANY_SKIN] < _ABSENT, glasses[0] and eyes > _ABSENT
-    return np.array([beard, glasses, dark])
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("data", type=Path, help="folder filled by the other scripts in train/subjects")
-    parser.add_argument("--faces", type=Path, required=True, help="folder with the labels.csv of FACES")
+    parser.add_argument("data", type=Path, help="the folder that scenivid/weights/accessories.md describes")
+    parser.add_argument("--start", type=Path, required=True, help="the weights to start from")
     parser.add_argument("--out", type=Path, default=Path("runs") / WEIGHTS.stem)
     args = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(message)s")
     torch.set_num_threads(1)
     cv2.setNumThreads(1)
-    program = AccessoryProgram(args.data, read_descriptions(args.faces))
+    notes: list[str] = []
+    if (models := face_models(notes)) is None:
+        raise SystemExit(notes[0])
+    program = AccessoryProgram(read_portraits(args.data, models, args.start), args.start)
 
     def export(step: int) -> None:
         card = ModelCard(
             name=WEIGHTS.stem,
             architecture=WEIGHTS.stem,
-            description="Whether a face has a beard and glasses: a fine-tuned EfficientNet-Lite0.",
+            description="Finds glasses, a beard with its cut, and a grin: a fine-tuned EfficientNet-Lite0.",
             licence="Apache-2.0",
             recipe=f"python -m subjects.accessories, {step} steps of {_RECIPE.batch} samples",
         )

@@ -41,7 +41,7 @@ _CHIN_TIP = [149, 176, 148, 152, 377, 400, 378]
 _GOATEE_WIDTH = 0.85  # a share of theirs, since the drawn chin is narrower
 _GOATEE_TOP = (0, 0.09, 0.09, 0.19, 0.09, 0.09, 0)  # its height above those points
 _GOATEE_LOCKS = (0, 0.4, 1.0, 0.9, 1.5, 1.2, 1.75, 1.2, 1.5, 0.9, 1.0, 0.4, 0)  # factors of its length
-_GOATEE_LENGTHS = (0.08, 0.2)  # the range of that length
+_GOATEE_LENGTH = 0.12
 _TO_GOATEE = np.array([[1, 0, 0], [0, 1, 0.45]])  # affine map from the chin, which must be uncovered
 _GOATEE_OUTLINE = (0.6, 1.0, 0.6)
 _GOATEE_SHADE = 0.62  # a factor of its RGB, which is measured with the skin that shows through
@@ -54,13 +54,14 @@ _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[.
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
 _SPAN = (0.85, 1.0)  # factors of their widths; a thin one ends with the drawn mouth, which is narrower
+_SMILE_LIFT = (0, 0, 0.01, 0.03, 0.06, 0.11)  # up to the tip, whose droop would turn a smile into a scowl
 _UNDER_LIP = [[13, 82, 81, 191, 78], [13, 312, 311, 415, 308]]
 _OVERHANG = (0, 0.02)  # of the longest, from there; more would hide the gap between the lips
 _IN_FRONT = (0.0, 0.2)  # a ramp of `FacialHair.overhang`
 
-_STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
+_STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair
 _SPARSE = (0.0, 0.35)  # a ramp of `SkinMatte.beard` to that
-_THIN_WIDTH = 0.3  # that moustache's, as `FacialHair.moustache_width`
+_THIN_WIDTH = 0.3  # of a thin moustache, as `FacialHair.moustache_width`
 _SPARSEST = 0.15  # the least share of the hair's paint in a beard's, of which the rest is the shadow tone
 _PALEST = 0.74  # the luma of any but a white beard, divided by the skin's, so that it shows
 _WHITE = (0.15, 0.45)  # a ramp of `FacialHair.whiteness`
@@ -88,7 +89,7 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
             shapes.erase(cel.shape(_outline_bare_face(face)), form)
     if opacity := worn * form:
         shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
-        moustache = _cover_moustache(cel, face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
+        moustache = _cover_moustache(cel, face, hair, character.expression.smile)
         shapes.add(moustache, opacity * hair.moustache)
     return shapes * mask
 
@@ -100,7 +101,7 @@ def shape_overhang(cel: Cel, face: Face, character: Character) -> Mask:
         opacity := ramp(hair.overhang, *_IN_FRONT) * hair.moustache * character.attire.beard
     ):
         return Mask()
-    mask = _cover_moustache(cel, face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
+    mask = _cover_moustache(cel, face, hair, character.expression.smile)
     return replace(mask, values=opacity * mask.values)
 
 
@@ -113,18 +114,16 @@ def parsed_share(face: Face, character: Character) -> float:
 def draw_stubble(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
     """Sparse hair as a translucent tone, on a cel that is clipped to the skin."""
     matte = character.matte
-    attire = character.attire
     hair = matte.facial_hair
+    if hair is None:
+        return
     form = erasure_of(character.visibility.form)
-    if hair:
-        paint = mix_beard(hair, matte, palette)
-        opacity = _STUBBLE_OPACITY * attire.beard
-        cel.fill(_outline_beard(face, hair, hair.stubble, character.jaw.neck), paint, opacity * form)
-        if form < 1:
-            parsed = cel.through(matte.grid.view.matrix).image(ramp(matte.beard, *_SPARSE))
-            cel.paint(parsed, paint, opacity * (1 - form))
-    if attire.cut is None and (thin := character.traits.thin_moustache * (1 - attire.beard) * form):
-        cel.paint(_cover_moustache(cel, face, 0, _THIN_WIDTH), palette.ink, _STUBBLE_OPACITY * thin)
+    paint = mix_beard(hair, matte, palette)
+    opacity = _STUBBLE_OPACITY * character.attire.beard
+    cel.fill(_outline_beard(face, hair, hair.stubble, character.jaw.neck), paint, opacity * form)
+    if form < 1:
+        parsed = cel.through(matte.grid.view.matrix).image(ramp(matte.beard, *_SPARSE))
+        cel.paint(parsed, paint, opacity * (1 - form))
 
 
 def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array:
@@ -149,7 +148,7 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
         return
     cel = cel.behind(cel.through(matte.grid.view.matrix).region_stencil(matte.visible_edge))
     ink = _LINE * mix_beard(hair, matte, palette)
-    halves = _shape_moustache(face, hair.moustache_thickness, hair.moustache_width, hair.overhang)
+    halves = _shape_moustache(face, hair, character.expression.smile)
     edges = [edge for half in halves for edge in half]
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
     for paths, share in (edges, hair.moustache), (strands, hair.bulk * hair.heights.mean()):
@@ -165,10 +164,9 @@ def draw_goatee(cel: Cel, face: Face, character: Character, palette: FacePalette
     ):
         return
     chin = lerp(face.mesh[152], face.mesh[_CHIN_TIP], _GOATEE_WIDTH)
-    length = np.clip(hair.tuft_length, *_GOATEE_LENGTHS)
     top = curve(chin - np.outer(_GOATEE_TOP, (0, 1)))
     roots = np.hstack([profile(axis.tolist(), len(_GOATEE_LOCKS)) for axis in chin.T])
-    locks = roots + np.outer(_GOATEE_LOCKS, (0, length))
+    locks = roots + np.outer(_GOATEE_LOCKS, (0, _GOATEE_LENGTH))
     lowered = cel.through(_TO_GOATEE).through(matte.grid.view.matrix)
     cel = cel.behind(lowered.region_stencil(matte.visible_edge))
     with cel.group(opacity):
@@ -192,19 +190,23 @@ def _outline_bare_face(face: Face) -> Array:
     return between(curve(_join(*beard_limits(face)[1])), face.mesh[_TEMPLES])
 
 
-def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float, overhang: float = 0.0) -> Mask:
-    return cel.shape(*(between(*half) for half in _shape_moustache(face, thickness, width, overhang)))
+def _cover_moustache(cel: Cel, face: Face, hair: FacialHair, smile: float) -> Mask:
+    return cel.shape(*(between(*half) for half in _shape_moustache(face, hair, smile)))
 
 
-def _shape_moustache(face: Face, thickness: float, width: float, overhang: float) -> Array:
+def _shape_moustache(face: Face, hair: FacialHair, smile: float) -> Array:
     """The upper and the lower edge of each half, [2, 2, n, 2]."""
     mesh = face.mesh
+    thickness, width = hair.moustache_thickness, hair.moustache_width
     top, bottom = (
         lerp(mesh[_LIP], mesh[_NOSE], lerp(thin, thick, thickness)) for thin, thick in (_TOP, _BOTTOM)
     )
-    bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, overhang)
+    bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, hair.overhang)
     tips = lerp(mesh[_TIPS][:, 0], mesh[_TIPS][:, 1], width)
-    halves = [[curve(np.vstack([edge[side], tips[side]])) for edge in (top, bottom)] for side in (0, 1)]
+    lift = smile * np.outer(_SMILE_LIFT, (0, 1))
+    halves = [
+        [curve(np.vstack([edge[side], tips[side]]) - lift) for edge in (top, bottom)] for side in (0, 1)
+    ]
     span = lerp(*_SPAN, ramp(max(thickness, width), 0, _THIN_WIDTH))
     return lerp(mesh[0], np.array(halves), np.array([span, 1]))
 

@@ -115,6 +115,5 @@ def wear_looks(role: Role, looks: Mapping[str, Looks], worn: Mapping[str, int]) 
         elif trait == "lips":
             role = replace(role, traits=replace(traits, lips=look.traits.lips, lipstick=look.traits.lipstick))
         else:
-            traits = replace(traits, thin_moustache=look.traits.thin_moustache)
-            role = replace(role, traits=traits, facial_hair=look.facial_hair, has_beard=look.has_beard)
+            role = replace(role, facial_hair=look.facial_hair, has_beard=look.has_beard)
     return role

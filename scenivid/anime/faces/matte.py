@@ -182,13 +182,13 @@ def measure_matte(
     jaw, ears = (before.jaw, before.ears) if before else (None, ())
     facial_hair = before.facial_hair if before and attire.filmed_beard else None
     glasses = before.glasses if before and attire.glasses else None
-    if attire.filmed_beard:
+    if attire.filmed_beard and attire.role.facial_hair and attire.cut is None:
+        facial_hair = _approach(facial_hair, attire.role.facial_hair)
+    elif attire.filmed_beard:
         facial_hair = update_facial_hair(facial_hair, head, visibility.form.on, attire.cut, seen.replaced)
     if visibility.form.on:
         ears = update_ears(ears, head)
         glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
-    if facial_hair and attire.role.facial_hair and attire.cut is None:
-        facial_hair = _approach(before.facial_hair if before else None, attire.role.facial_hair)
     if glasses and attire.role.rims:
         glasses = _approach(before.glasses if before else None, attire.role.rims)
     if jaw is None or visibility.form.on:

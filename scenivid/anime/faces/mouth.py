@@ -21,13 +21,15 @@ from scenivid.perception.faces.visibility import growth_of, opacity_of
 _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
 _CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])  # how far each point follows the corners
 _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line lacks the cheeks' help
+_GRIN_LIFT = 0.045  # added to that of a smile which shows teeth; a gentle one would become a smirk
 _ANIME_WIDTH = 0.84  # a share of the filmed one
-_ANIME_GRIN = 0.86  # the same for a broad smile
+_ANIME_GRIN = 1.0  # the same for a grin
 _ANIME_POUT = 0.72  # the same for pursed lips
 _ANIME_LIFT = 0.025  # towards the nose, as the lower face is shorter
-_GRIN_ROOM = (-0.5, -0.5, 0.7, 0.7)  # how far each edge moves, in pens, so that no line hides the teeth
+_GRIN_ROOM = (-0.5, -0.5, 1.3, 1.0)  # how far each edge moves, in pens, so that no line hides the teeth
 _GRIN_FROM = (0.2, 0.6)  # a ramp of the smile to that
 _GRIN_GAP = (0.04, 0.12)  # the same for `Face.gap`, so that the lips part gradually
+_LOWER_LIP = (0, 0, 1, 1)  # the edges that move when they do
 
 # Lines.
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
@@ -137,11 +139,14 @@ def _shape_mouth(
     """
     filmed = face.mesh[_EDGES]
     x = filmed[..., 0]
-    y = face.frontal[_EDGES, 1] - np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) * _CORNERS
+    missed = expression.grin.shown.level * max(_GRIN_GAP[1] - face.gap, 0)
+    grin = expression.parted * ramp(expression.smile, *_GRIN_FROM) * ramp(face.gap + missed, *_GRIN_GAP)
+    breadth = grin * expression.smile
+    lift = np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) + _GRIN_LIFT * breadth
+    y = face.frontal[_EDGES, 1] - lift * _CORNERS
     y += (filmed[..., 1] - y)[1:3, 1:-1].mean() - _ANIME_LIFT * strength
-    grin = expression.parted * ramp(expression.smile, *_GRIN_FROM) * ramp(face.gap, *_GRIN_GAP)
-    y += grin * pen * np.outer(_GRIN_ROOM, 1 - _CORNERS**2)
-    width = lerp(lerp(_ANIME_WIDTH, _ANIME_GRIN, expression.smile), _ANIME_POUT, expression.pout)
+    y += np.outer(grin * pen * np.array(_GRIN_ROOM) + missed * np.array(_LOWER_LIP), 1 - _CORNERS**2)
+    width = lerp(lerp(_ANIME_WIDTH, _ANIME_GRIN, breadth), _ANIME_POUT, expression.pout)
     width = lerp(1, width, strength)
     upper, top, bottom, lower = lerp(filmed, np.dstack([lerp(x.mean(), x, width), y]), growth)
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]

@@ -67,7 +67,7 @@ _RENAMED_CLASSES = {
 """The names that earlier releases stored, and the current ones."""
 _DROPPED_CLASSES = {"scenivid.stages.overlays.tracking.OverlayTrack"}
 """States of earlier releases that are read as None, so that their stage starts afresh, as after a cut."""
-_DROPPED_FIELDS = {"MatteTrack": "face_headroom"}
+_DROPPED_FIELDS = {"FaceTraits": "thin_moustache", "FacialHair": "tuft_length", "MatteTrack": "face_headroom"}
 """The field that earlier releases stored for a class, and that it no longer has."""
 
 

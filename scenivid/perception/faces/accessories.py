@@ -15,12 +15,12 @@ from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
 from scenivid.perception.faces.cover import Cover
-from scenivid.perception.faces.facial_hair import rate_tuft
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 
 _BEARD = (0.12, 0.55)
-_TUFT_ODDS = 16.0  # what a tuft on the chin multiplies a beard's odds by, since the model doubts a short one
+_BEARD_AT_ONCE = 0.9  # replaces the second for a single view, in which a shadow can pass for one
+_SEVERAL = (1, 3)  # a ramp of the views between the two
 _GLASSES = (0.2, 0.82)
 _DARK_LENSES = (0.2, 0.6)
 _HIDDEN_EYES = (0.6, 0.2)  # `Head.parsed_eyes`; dark lenses would erase eyes that lie only in a shadow
@@ -56,7 +56,7 @@ class Accessories:
         """Decide from single views of one person, in different shots."""
         trait_weights = np.array([view.views for view in views]) * np.array(weights)[:, None]
         evidence = np.average([view.evidence for view in views], 0, trait_weights)
-        return cls(evidence=evidence).decide(1.0)
+        return cls(evidence=evidence, views=np.full(len(evidence), float(len(views)))).decide(1.0)
 
     def adopt(self, known: Accessories | None) -> Accessories:
         """Take the beard from `combine`, and the glasses until a clear view of this shot contradicts them."""
@@ -83,8 +83,6 @@ class Accessories:
         cover = Cover.find(head)
         seen = classify_accessories(head, cover)
         if has_mesh:
-            raised = seen[0] * _TUFT_ODDS ** rate_tuft(head)
-            seen[0] = raised / (raised + 1 - seen[0])
             seen[2] *= ramp(head.parsed_eyes.min(), *_HIDDEN_EYES)
             uncovered = head.at(head.visible * (1 - cover.things), head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
@@ -114,10 +112,11 @@ class Accessories:
         beard, lenses, darkness = self.evidence.tolist()
         if self.known_beard is not None:
             beard = float(self.known_beard)
+        certain = float(lerp(_BEARD_AT_ONCE, _BEARD[1], ramp(self.views[0], *_SEVERAL)))
         glasses = follow(self.glasses, lenses, _GLASSES)
         return replace(
             self,
-            beard=follow(self.beard, beard, _BEARD),
+            beard=follow(self.beard, beard, (_BEARD[0], certain)),
             glasses=glasses,
             dark_lenses=follow(self.dark_lenses, glasses.on * darkness, _DARK_LENSES),
         )

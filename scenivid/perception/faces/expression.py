@@ -11,8 +11,10 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.imaging.ramps import ramp
+from scenivid.perception.faces.accessory_model import rate_grin
 from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
+from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.people_parser import FACE, GLASSES
@@ -39,6 +41,18 @@ _GRIN_TEETH = (0.5, 0.9)  # the brightness that they then need, as their green
 _GRIN_SHARE = 0.7  # of the gap, at most
 _TEETH_RATE = 0.35  # the weight of a new frame: the lips' shadow comes and goes with each syllable
 _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
+
+# A smile that the mesh underrates.
+_SMILE_YAW = (0.2, 0.8)  # over this yaw, the `Face.smile` of the same smile falls from 0.8 to 0.36
+_PROFILE_GAIN = 2.2  # restores it
+_SURE_UNIT_PX = 60  # the mesh follows the lips of a larger face
+_SURE_YAW = 0.5  # unless that is turned further than this
+_SURE_GRIN = 0.14  # the `Face.gap` from which it has found the teeth by itself
+_GRINNING = (0.3, 0.6)  # the `Grin.evidence` at which a grin is given up, and taken up
+_GRIN_RATE = 0.5  # the weight of a new result in that, so that no single frame switches
+_GRIN_SPACING_S = 0.1  # between two results while there is no sign of a grin
+_GRIN_FADE_S = 0.1
+_GRIN_SMILE = 0.8  # the least `Expression.smile` of a grin
 
 # The brows.
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
@@ -96,6 +110,17 @@ _LOOKS_DOWN = 0.5  # the lowering from which a laugh leaves the eyes open
 _SLACK = 0.12  # a change of any amount in 0..1 that is only noise
 
 
+@dataclass(frozen=True)
+class Grin:
+    """A smile with teeth, read from the image. Even a confident mesh closes blurred or turned lips."""
+
+    shown: Fader = Fader()
+    evidence: float = 0.0
+    """The filtered result of `rate_grin`."""
+    unchecked_s: float = _GRIN_SPACING_S
+    """The time since the last of those."""
+
+
 @dataclass(frozen=True, eq=False)
 class Expression:
     """The state of the eyes and the mouth. Numbers run from 0 to 1."""
@@ -115,6 +140,7 @@ class Expression:
     """The share of `eyes` that a smile closes; 1 in a laugh that shuts them."""
     narrow_s: float = 0.0
     """For how long the filmed eyes have been as narrow as in a blink."""
+    grin: Grin = Grin()
 
     @property
     def may_be_blink(self) -> bool:
@@ -144,12 +170,16 @@ def measure_expression(
     face = head.face
     teeth, dark = _mouth_contents(head)
     gap = face.gap * max(ramp(teeth + dark, *_NOT_LIPS), ramp(face.gap, *_SURE_GAP))
-    parted = gap > (_CLOSED if before and before.parted else _PARTED)
-    pout = ramp(face.mouth_width - face.lip_thickness + face.gap, *_POUT)
+    grin = _follow_grin(head, before.grin if before else None, elapsed_s)
+    parted = bool(grin.shown.level) or gap > (_CLOSED if before and before.parted else _PARTED)
+    teeth = max(teeth, grin.shown.level)
+    gain = float(lerp(1, _PROFILE_GAIN, ramp(abs(face.yaw), *_SMILE_YAW)))
+    smile = max(min(gain * face.smile, 1), _GRIN_SMILE * grin.shown.level)
+    pout = ramp(face.mouth_width - face.lip_thickness + face.gap, *_POUT) * (1 - grin.shown.level)
     lowered = ramp(traits.brow_height - face.brow_height, *_LOWERED) * ramp(face.brow_height, *_LOW_BROWS)
-    frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - face.smile) * (1 - traits.age)
+    frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - smile) * (1 - traits.age)
     surprise = ramp(face.brow_height - np.clip(traits.brow_height, *_USUAL_BROWS), *_RAISED_BROWS)
-    amounts = np.array([face.smile, pout, frown, surprise])
+    amounts = np.array([smile, pout, frown, surprise])
     if before is not None:
         teeth = float(lerp(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
         last = before.smile, before.pout, before.frown, before.surprise
@@ -169,7 +199,21 @@ def measure_expression(
     squint = _squint(head, parted, lowering, before, has_lids)
     if has_lids and before and _is_closing(face, before) and eyes.max() * (1 - squint) <= SHUT:
         eyes, squint = np.full(2, _DRAWN_OPENINGS[0]), before.squint
-    return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint, narrow_s)
+    return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint, narrow_s, grin)
+
+
+def _follow_grin(head: Head, before: Grin | None, elapsed_s: float) -> Grin:
+    """The model runs only where the mesh is unreliable, and until a grin that it has found ends."""
+    face = head.face
+    last = before or Grin()
+    evidence = last.evidence
+    unchecked_s = last.unchecked_s + elapsed_s
+    is_reliable = face.gap > _SURE_GRIN or (face.unit > _SURE_UNIT_PX and abs(face.yaw) < _SURE_YAW)
+    if evidence > _GRINNING[0] or (not is_reliable and unchecked_s >= _GRIN_SPACING_S):
+        evidence = float(lerp(evidence, rate_grin(head), _GRIN_RATE if before else 1))
+        unchecked_s = 0.0
+    step = elapsed_s / _GRIN_FADE_S if before else 1.0
+    return Grin(last.shown.follow(ramp(evidence, *_GRINNING), step), evidence, unchecked_s)
 
 
 def _is_closing(face: Face, before: Expression) -> bool:

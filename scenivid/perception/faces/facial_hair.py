@@ -1,6 +1,6 @@
 """The outline and the colour of a beard, reduced to the few numbers from which it is drawn.
 
-The parser marks only a rough region, within which the filmed colours give the outline.
+The accessory model finds the cut. Within its region, the parser and the filmed colours give the outline.
 The outline is symmetrical, which weakens a shadow on one side that passes for hair.
 Lists of integers are mesh points, lengths are in head units, and a pair of thresholds is a ramp from 0 to 1.
 """
@@ -8,17 +8,17 @@ Lists of integers are mesh points, lengths are in head units, and a pair of thre
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Literal
 
 import numpy as np
 
-from scenivid.imaging.colour import LUMA, OPPONENTS
+from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import blend_leaves
+from scenivid.perception.faces.accessory_model import Cut, classify_cut
 from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
-from scenivid.perception.people_parser import FACE, FACIAL_HAIR, HAIR, SKIN
+from scenivid.perception.people_parser import FACIAL_HAIR, HAIR
 
 _HIGHEST = [
     [227, 137, 147, 187, 207, 216, 57, 106, 182, 83, 18],
@@ -32,9 +32,6 @@ _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
 _ON_UPPER_LIP = [73, 72, 302, 303]
 _BESIDE_MOUTH = [[216, 212], [436, 432]]
 _BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
-_CHIN_TIP = [176, 148, 152, 377, 400]
-_ACROSS_TIP = np.linspace((0, -0.1), (0, 0.05), 4)[:, None]  # offsets from those
-_BELOW_TIP = np.linspace((0, 0.025), (0, 0.275), 6)[:, None]
 
 _CUTS = {
     "none": np.zeros(11),
@@ -43,13 +40,13 @@ _CUTS = {
     "full": np.array([0.85, 0.85, 0.85, 0.85, 0.85, 0.85, 0.85, 0.95, 1.0, 0.9, 1.1]),
 }
 """`FacialHair.heights` of the cuts that a user can choose."""
+_LEAST_BEARD = 0.65  # the share of those that a faint full beard gets; on the cheeks, only as stubble
 _CHOSEN_DENSITY = 0.85
 _CHOSEN_COLOUR = (0.4, 0.33, 0.3)  # if no beard was filmed, and no hair shows
 
 _HAIRY = (0.35, 0.75)  # the parser's probability
 _HIDDEN = (0.15, 0.45)  # the yaw at which the far half no longer counts
-_ON_CHIN = (0.08, 0.22)  # the hairy share from which there is a beard on the chin
-_OWN_RANK = 0.8  # the quantile of `contrast_of_hair` within the region that is this person's hair
+_OWN_RANK = 0.8  # the quantile of `_contrast_of_hair` within the region that is this person's hair
 _OWN_CONTRASTS = (0.2, 1.0)  # the range of that contrast
 _COVERED = (0.35, 0.6)  # the share of it over which hair covers the skin
 _STUBBLED = (0.1, 0.3)  # and over which it shows as stubble
@@ -69,15 +66,13 @@ _RED = (1.5, 2.0)  # the same for a red beard
 _WHITE = (0.8, 1.1)  # a white beard's blue divided by the skin's; on dark skin, a black one has as much luma
 _DARKER = (0.45, 0.85)  # the log brightness by which white or dyed hair exceeds a dark beard
 _COLOURED = (0.05, 0.15)  # the skin's saturation, from black and white to colour
-_GREYER = (0.1, 0.24)  # the redness that short hair takes from skin of any tone, and a shadow doesn't
-_DIMMER = (0.12, 0.42)  # the same for its log brightness
-_SUSPECTED = (0.02, 0.2)  # the parser's probability, which is low for short hair on dark skin
-_LIT = (0.12, 0.25)  # the skin's luma; below that, noise and compression decide what is grey
-_TUFTED = (0.38, 0.62)  # the share of the chin's tip that has such hair
 _ON_SIDES = (0.05, 0.25)  # `FacialHair.heights` there
+_ON_CHIN = 0.15  # the same from which a beard is more than a moustache
+_OUTLINED = 0.3  # and from which a goatee is more than a tuft
 _HAS_TUFT = (0.3, 0.45)  # `FacialHair.tuft`
 _BLACK = 0.05  # added to a level before a division
 _RATE = 0.06  # the least weight of a new measurement
+_CLASSIFIED_VIEWS = 6  # after these, a cut stays
 
 
 @dataclass(frozen=True, eq=False)
@@ -109,17 +104,15 @@ class FacialHair:
     moustache_thickness: float = 1.0
     """0 for a thin line of hair."""
     tuft: float = 0.0
-    """The result of `rate_tuft`."""
-    tuft_length: float = 0.0
-    """How far that hair hangs below the mesh's chin, in head units."""
+    """1 for a goatee that is too short or too sparse to have an outline."""
 
     @property
-    def cut(self) -> Literal["moustache", "goatee", "full"]:
+    def cut(self) -> Cut:
         """The nearest of the cuts that a user can choose."""
-        if self.goatee > 0.5:
-            return "goatee"
-        covered = np.maximum(self.heights, self.stubble)
-        return min(("moustache", "goatee", "full"), key=lambda cut: np.linalg.norm(covered - _CUTS[cut]))
+        if np.maximum(self.heights, self.stubble)[_SIDES].mean() > _ON_SIDES[1]:
+            return "full"
+        has_chin = self.heights[_CHIN].mean() > _ON_CHIN or max(self.goatee, self.bulk) > 0.5
+        return "goatee" if has_chin else "moustache"
 
     @property
     def goatee(self) -> float:
@@ -144,17 +137,9 @@ def beard_limits(face: Face) -> tuple[Array, Array]:
     return np.array([jaw, jaw[::-1]])[:, : len(_HIGHEST[0])], face.mesh[_HIGHEST]
 
 
-def contrast_of_hair(relative: Array) -> Array:
+def _contrast_of_hair(relative: Array) -> Array:
     """How much darker and greyer than the skin values of `Head.relative` are. A shadow stays red."""
     return np.asarray(-relative[..., 0] - _GREYNESS * relative[..., 1])
-
-
-def rate_tuft(head: Head) -> float:
-    """How clearly short hair grows on the tip of the chin, 0..1. The parser takes most of it for skin."""
-    points = head.face.mesh[_CHIN_TIP] + _ACROSS_TIP
-    suspicion = ramp(head.probability(FACIAL_HAIR, points).mean(1).max(), *_SUSPECTED)
-    is_lit = ramp(head.skin @ LUMA, *_LIT)
-    return float(ramp(is_lit * suspicion * _find_short_hair(head, points).mean(), *_TUFTED))
 
 
 def update_facial_hair(
@@ -168,12 +153,15 @@ def update_facial_hair(
     """
     if before and not has_mesh and not replaced:
         return before
-    seen = _measure(head, views=float(has_mesh))
     if cut in _CUTS:
-        heights = _CUTS[cut]
-        seen = replace(seen, heights=heights, stubble=0 * heights, length=heights.any() * seen.length)
+        seen = _measure(head, cut, views=float(has_mesh))
+        seen = replace(seen, heights=_CUTS[cut], stubble=0 * seen.stubble, tuft=0.0)
         seen = replace(seen, moustache=1, density=max(seen.density, _CHOSEN_DENSITY))
-        seen = replace(seen, moustache_thickness=seen.density, tuft=heights.any() * seen.tuft)
+        seen = replace(seen, moustache_thickness=seen.density)
+    elif before and (1 - replaced) * before.views >= _CLASSIFIED_VIEWS:
+        seen = _measure(head, before.cut, views=float(has_mesh))
+    else:
+        seen = _measure(head, classify_cut(head), views=float(has_mesh))
     if before is None:
         return seen
     weight = has_mesh * float(head.at(head.core, head.face.mesh[_HIGHEST[head.face.near_side][2:]]).min())
@@ -182,23 +170,28 @@ def update_facial_hair(
     return replace(blend_leaves(before, seen, share), views=views)
 
 
-def _measure(head: Head, views: float) -> FacialHair:
+def _measure(head: Head, cut: str, views: float) -> FacialHair:
     mesh = head.face.mesh
     points = lerp(*beard_limits(head.face), _ACROSS)
+    is_grown = _CUTS[cut] > 0
     region = ramp(head.at(head.beard, points), *_HAIRY)
     cheeks = head.at(head.brightness, mesh[CHEEKS]).mean(1, keepdims=True)
     contrast = _measure_contrast(head, points, cheeks)
     own = np.quantile(contrast, _OWN_RANK, weights=region + 1e-6, method="inverted_cdf").clip(*_OWN_CONTRASTS)
     heights, stubble = (
-        _merge_halves(head, region * ramp(contrast / own, *share)).mean(0) for share in (_COVERED, _STUBBLED)
+        is_grown * _merge_halves(head, region * ramp(contrast / own, *share)).mean(0)
+        for share in (_COVERED, _STUBBLED)
     )
+    heights = ramp(heights, *_ABOVE_JAW)
+    if cut == "full":
+        heights = np.maximum(heights, _LEAST_BEARD * _CUTS["goatee"])
+        stubble = np.maximum(stubble, _LEAST_BEARD * _CUTS["full"])
     below = mesh[152] + _BELOW_CHIN
-    hanging = ramp(head.probability(FACIAL_HAIR, below).mean(1), *_HAIRY)
+    hanging = is_grown.any() * ramp(head.probability(FACIAL_HAIR, below).mean(1), *_HAIRY)
     length = float(hanging @ ramp(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
-    has_chin = max(ramp(_merge_halves(head, region)[:, _CHIN].mean(), *_ON_CHIN), length)
+    is_tuft = cut == "goatee" and heights[_CHIN].mean() < _OUTLINED and length < _HANGING[0]
     lip = head.at(head.beard, mesh[_UPPER_LIP]).max()
     on_lip = _merge_halves(head, _measure_contrast(head, mesh[_UPPER_LIP], cheeks)).mean()
-    under_tip = _find_short_hair(head, mesh[_CHIN_TIP] + _BELOW_TIP).mean(1)
     beside_mouth = _merge_halves(head, ramp(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
 
     filmed = head.skin * head.divide_by_skin(_mean_colour(head, head.beard)) ** _UNMIXING
@@ -210,13 +203,13 @@ def _measure(head: Head, views: float) -> FacialHair:
     redness = (1 - colour[1] / (colour[0] + 1e-3)) / max(
         1 - head.skin[1] / (head.skin[0] + 1e-3), _COLOURED[0]
     )
-    density = ramp(float(contrast_of_hair(np.minimum(head.to_relative(colour), 0))), *_DENSE)
+    density = ramp(float(_contrast_of_hair(np.minimum(head.to_relative(colour), 0))), *_DENSE)
     whiteness = has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE)
     return FacialHair(
-        heights=has_chin * ramp(heights, *_ABOVE_JAW),
-        stubble=has_chin * stubble,
+        heights=heights * (not is_tuft),
+        stubble=stubble,
         length=length,
-        moustache=max(ramp(lip, *_ON_LIP), 1 - has_chin),
+        moustache=1.0 if cut == "moustache" else ramp(lip, *_ON_LIP),
         moustache_width=max(float(beside_mouth.max()), length),
         density=max(density, length),
         colour=relative,
@@ -225,25 +218,15 @@ def _measure(head: Head, views: float) -> FacialHair:
         views=views,
         overhang=ramp(float(head.probability(FACIAL_HAIR, mesh[_ON_UPPER_LIP]).mean()), *_HAIRY),
         moustache_thickness=max(density * max(ramp(on_lip / own, *_FULL_LIP), whiteness), length),
-        tuft=rate_tuft(head),
-        tuft_length=float(np.minimum.accumulate(under_tip).mean() * _BELOW_TIP.max()),
-    )
-
-
-def _find_short_hair(head: Head, points: Array) -> Array:
-    """1 at points of the face or the neck that are both darker and greyer than its skin."""
-    relative = np.log(head.colours(points)) @ OPPONENTS.T  # in `Head.relative`, a deep shadow is grey too
-    is_bare = sum(head.probability(part, points) for part in (FACE, FACIAL_HAIR, SKIN))
-    return np.asarray(
-        ramp(-relative[..., 0], *_DIMMER) * ramp(-relative[..., 1], *_GREYER) * ramp(is_bare, *_HAIRY)
+        tuft=float(is_tuft),
     )
 
 
 def _measure_contrast(head: Head, points: Array, light: Array | float) -> Array:
-    """`contrast_of_hair` at points whose bare skin would have the log brightness `light`."""
+    """`_contrast_of_hair` at points whose bare skin would have the log brightness `light`."""
     relative = head.at(head.relative, points)
     relative[..., 0] -= light
-    return contrast_of_hair(np.minimum(relative, 0))
+    return _contrast_of_hair(np.minimum(relative, 0))
 
 
 def _merge_halves(head: Head, halves: Array) -> Array:

@@ -17,8 +17,7 @@ from scenivid.imaging.geometry import Array, View, compose, curve, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import average_leaves, blend_leaves
 from scenivid.perception.faces.cover import Cover
-from scenivid.perception.faces.face import BROWS, CHEEKS, EYE_RINGS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.perception.faces.facial_hair import contrast_of_hair
+from scenivid.perception.faces.face import BROWS, EYE_RINGS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.head import FINE_GRID, Head
 from scenivid.perception.faces.make_up import measure_eye_shadow
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR
@@ -50,7 +49,7 @@ _FEATURES = (
     ("eye_opening", "eye_tilt", "eye_apex", "lashes", "crease"),
     ("eye_shadow", "lids"),
     ("brow", "brow_thickness", "brow_height"),
-    ("whiskers", "thin_moustache", "lips", "lipstick"),
+    ("whiskers", "lips", "lipstick"),
     ("age",),
     ("iris",),
 )
@@ -71,14 +70,7 @@ _NOT_RED = 0.7  # the ratio of red to green below which lips are painted blue or
 _LIPSTICK = (1.65, 2.0)  # the lips' red divided by their green
 _WITH_LASHES = 0.45  # added to that if the eyes are made up too
 _BOLD_LIPSTICK = (0.5, 0.8)  # the difference from plain lips in log RGB; it keeps any colour
-_LIP_EDGES = [[37, 39, 40, 185], [267, 269, 270, 409]]
-_NOSE_BASES = [[97, 98, 203, 206], [326, 327, 423, 426]]
-_ABOVE_LIP = np.linspace(0.15, 0.85, 8)[:, None, None, None]  # samples from the first of those to the second
-_THIN_MOUSTACHE = (0.03, 0.14)  # its `contrast_of_hair` against the skin above it
-_MAY_HAVE_ONE = (-2.7, -2.2)  # `FaceTraits.whiskers`
-_EVEN_CHEEKS = (0.9, 0.55)  # their range of brightness; hard light casts such lines too
-_SMILE_DOUBT = 0.7  # a smile shades the upper lip
-_ONE_HALF = (0.15, 0.4)  # the yaw at which only the near half counts
+
 
 _BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)  # offsets across a brow
 _BROW_CONTRAST = (-0.6, 0.9)  # a ramp to the share of its thickness that counts
@@ -145,8 +137,6 @@ class FaceTraits:
     """The `Face.unit` at which the traits were measured."""
     evidence: float = 0.0
     """The number of good frames that were averaged."""
-    thin_moustache: float = 0.0
-    """How clearly a line of sparse hair shows on the upper lip, 0..1. `Accessories` misses those."""
     lipstick: float = 0.0
     """How clearly `lips` is its colour, 0..1."""
     bare: Array = field(default_factory=lambda: np.ones(len(_FEATURES)))
@@ -323,7 +313,6 @@ def _measure_all(cover: Cover, eyes: list[int]) -> FaceTraits:
             np.ptp(face.frontal[[172, 397], 0]) / np.ptp(face.frontal[[234, 454], 0]), *_SQUARE_JAW
         ),
         unit=face.unit,
-        thin_moustache=_thin_moustache(head) * ramp(whiskers, *_MAY_HAVE_ONE) * resolved,
         lipstick=_rate_lipstick(lips, lashes),
     )
 
@@ -342,17 +331,6 @@ def _rate_lipstick(lips: Array, lashes: float) -> float:
     redness = ramp(lips[0] / lips[1] + _WITH_LASHES * lashes, *_LIPSTICK)
     boldness = ramp(np.ptp(np.log(lips / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
     return float(max(redness, boldness))
-
-
-def _thin_moustache(head: Head) -> float:
-    """Both halves must have a dark line with paler skin above it, which the shadow of the nose hasn't."""
-    face = head.face
-    points = lerp(face.mesh[_LIP_EDGES], face.mesh[_NOSE_BASES], _ABOVE_LIP)
-    lower, upper = np.split(contrast_of_hair(head.at(head.relative, points)).mean(2), 2)
-    halves = lower.max(0) - upper.min(0).clip(0)
-    depth = lerp(halves.min(), halves[face.near_side], ramp(abs(face.yaw), *_ONE_HALF))
-    soft_light = ramp(np.ptp(head.at(head.brightness, face.mesh[CHEEKS])), *_EVEN_CHEEKS)
-    return float(ramp(depth, *_THIN_MOUSTACHE) * soft_light * (1 - _SMILE_DOUBT * face.smile))
 
 
 def _eyes(head: Head, sides: list[int]) -> tuple[Array, float, float]:

@@ -50,6 +50,25 @@ class EncoderDecoder(nn.Module, TensorOperations):
         self.norms = nn.ModuleDict({name: nn.BatchNorm2d(shapes[name][1]) for name in normalised})
         self.requires_grad_().to(memory_format=torch.channels_last)
 
+    def start_from(self, arrays: Mapping[str, Any]) -> None:
+        """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
+
+        Raises:
+            ValueError: a layer is narrower than the exported one.
+        """
+        self.norms.clear()
+        with torch.no_grad():
+            for name, layer in (*self.encoder.items(), *self.decoder.items()):
+                weight, bias = layer.get_parameter("weight"), layer.get_parameter("bias")
+                outputs, inputs = arrays[f"{name}.weight"].shape[:2]
+                if outputs > weight.shape[0] or inputs > weight.shape[1]:
+                    raise ValueError(f"its layer {name} is wider than the recipe's")
+                weight[:outputs] = 0
+                weight[:outputs, :inputs] = torch.from_numpy(arrays[f"{name}.weight"])
+                bias[:outputs] = torch.from_numpy(arrays[f"{name}.bias"])
+                if name == "coarse":
+                    bias[outputs:] = -3
+
     def export(self, path: Path, card: ModelCard) -> None:
         """Write the weights as float16, and the largest as int8 with a scale for each output channel."""
         training, stored = self.training, {}
@@ -92,25 +111,6 @@ class SegmenterNetwork(EncoderDecoder):
 
     def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
         return segment(self, image)
-
-    def start_from(self, arrays: Mapping[str, Any]) -> None:
-        """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
-
-        Raises:
-            ValueError: a layer is narrower than the exported one.
-        """
-        self.norms.clear()
-        with torch.no_grad():
-            for name, layer in (*self.encoder.items(), *self.decoder.items()):
-                weight, bias = layer.get_parameter("weight"), layer.get_parameter("bias")
-                outputs, inputs = arrays[f"{name}.weight"].shape[:2]
-                if outputs > weight.shape[0] or inputs > weight.shape[1]:
-                    raise ValueError(f"its layer {name} is wider than the recipe's")
-                weight[:outputs] = 0
-                weight[:outputs, :inputs] = torch.from_numpy(arrays[f"{name}.weight"])
-                bias[:outputs] = torch.from_numpy(arrays[f"{name}.bias"])
-                if name == "coarse":
-                    bias[outputs:] = -3
 
 
 def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int, int, int]]:
