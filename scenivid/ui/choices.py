@@ -142,13 +142,13 @@ class Choices(_StyleOptions):
 
     @pydantic.field_validator(*OPTIONS.keys() - {*_UPLOAD_OPTIONS, "twos"}, mode="plain", check_fields=False)
     @classmethod
-    def _check_option(cls, value: object, info: pydantic.ValidationInfo) -> object:
+    def _check_option(cls, value: Any, info: pydantic.ValidationInfo) -> Any:
         name = str(info.field_name)
         return None if value is None is getattr(cls, name) else OPTIONS[name].check(name, value)
 
     @pydantic.field_validator(*POINT_CHECKS, mode="plain")
     @classmethod
-    def _check_points(cls, value: object, info: pydantic.ValidationInfo) -> tuple[str, ...] | None:
+    def _check_points(cls, value: Any, info: pydantic.ValidationInfo) -> tuple[str, ...] | None:
         return POINT_CHECKS[str(info.field_name)](value)
 
     def __post_init__(self) -> None:
