@@ -78,8 +78,13 @@ function isSameFace(one: Face, other: Face): boolean {
 /** The same face, or else one that shares a point with it. Lookalikes in one frame may share their points. */
 function findPerson(among: Face[] | null, face: Face | null): Face | null {
   if (!face || !among) return null;
-  const sharesPoint = (one: Face) => ownPoints(one).some(point => ownPoints(face).includes(point));
-  return among.find(one => isSameFace(one, face)) ?? among.find(sharesPoint) ?? null;
+  const isOwn = (point: string) => ownPoints(face).includes(point);
+  return (
+    among.find(one => isSameFace(one, face)) ??
+    among.find(one => isOwn(one.point)) ??
+    among.find(one => ownPoints(one).some(isOwn)) ??
+    null
+  );
 }
 
 /** All points that are known to mean a face's person. */
@@ -123,9 +128,6 @@ async function nameFace({ point, named_by, at }: Pick<Face, "point" | "named_by"
   }
 }
 
-/** What a naming calls a person. */
-const nameOf = (person: Face) => person.character ?? person.point;
-
 /** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
 const keepsFace = (point: string, face: Face) => point === face.point || face.kept_by.includes(point);
 const isKept = (face: Face | null) => face !== null && kept.value.some(point => keepsFace(point, face));
@@ -161,7 +163,7 @@ function HeadPicker({ person, at }: { person: Face; at: number }) {
     const point = `${formatPlace(cursor.value.x, cursor.value.y)}@${at}`;
     markingHead.value = false;
     document.getElementById("faces-done")!.focus(); // the layer can't keep it
-    nameFace({ point, named_by: [], at }, nameOf(person)).catch(report);
+    nameFace({ point, named_by: [], at }, person.point).catch(report);
   }
   return <PointLayer takesFocus cursor={cursor} hint={t("head_keys")} aria-label={t("head_about")} onPress={mark} />;
 }
@@ -313,7 +315,7 @@ function Identity({ face }: { face: Face | null }) {
       )
     );
   const same = checked.value?.same ?? parseNamings(face.named_by).at(-1)?.same ?? "",
-    named = people.find(one => ownPoints(one).includes(same));
+    named = people.find(one => one.point === same) ?? people.find(one => ownPoints(one).includes(same));
   // Somebody else joins the cast, but can't be named after themselves.
   const isItself = (one: Face) => same === OTHER && one.named_by.some(value => face.named_by.includes(value));
   return (
@@ -321,12 +323,12 @@ function Identity({ face }: { face: Face | null }) {
       <label for={id}>{t("face_identity")}</label>
       <select
         id={id}
-        value={named ? nameOf(named) : same}
+        value={named?.point ?? same}
         onChange={event => nameFace(face, event.currentTarget.value).catch(report)}
       >
         <option value="">{t("face_auto")}</option>
         {people.map(
-          (one, index) => !isItself(one) && <option value={nameOf(one)}>{t("person_n", { n: index + 1 })}</option>,
+          (one, index) => !isItself(one) && <option value={one.point}>{t("person_n", { n: index + 1 })}</option>,
         )}
         <option value={OTHER}>{t("face_other")}</option>
       </select>
