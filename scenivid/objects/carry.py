@@ -101,6 +101,11 @@ def read_logits(logits: Plane, size: tuple[int, ...]) -> Plane:
     return np.asarray(smoothstep(resize_linear(logits, size), -_CERTAIN, _CERTAIN))
 
 
+def read_opacity(matte: Grey) -> Plane:
+    """A stored matte in 0..1."""
+    return np.asarray(np.divide(matte, 255, dtype=np.float32))
+
+
 def blend(earlier: Carried, later: Carried, share: float) -> Plane:
     """Join the mattes of two samples in a frame that lies `share` of the way from one to the other."""
     weight = share * (later.trust + _LEAST_TRUST)

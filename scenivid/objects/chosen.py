@@ -12,13 +12,12 @@ from fractions import Fraction
 from functools import partial
 from typing import TYPE_CHECKING
 
-import numpy as np
-
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane
+from scenivid.objects.carry import read_opacity
 from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
 from scenivid.objects.source import ObjectSource
@@ -80,7 +79,7 @@ class ObjectTracks:
             search = FaceSearch(path, time_s, request.reading, settings.lut, allow_face_models(settings))
             roles = []
             for number, place in search.places.items():
-                if contains_face(track.selected / np.float32(255), place.head):
+                if contains_face(read_opacity(track.selected), place.head):
                     survey, role = survey.include(search.read_appearance(number, models, parser))
                     roles.append(role)
             assigned.append(replace(thing, roles=roles))
@@ -120,7 +119,7 @@ class ObjectTracks:
     def _read(self, track: ObjectTrack, pts: Fraction) -> Plane | None:
         with self._lock:  # the tracks share the search for cuts
             matte = track.matte(frame_index_at(self._source.reader, pts))
-        return None if matte is None else matte / np.float32(255)
+        return None if matte is None else read_opacity(matte)
 
 
 def follow_objects(spans: Sequence[tuple[Request, int, int | None]]) -> list[ObjectEdit]:

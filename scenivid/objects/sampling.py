@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.objects.carry import Carried, Footage, blend, fit_matte, read_logits
+from scenivid.objects.carry import Carried, Footage, blend, fit_matte, read_logits, read_opacity
 from scenivid.objects.sam import Features, Image, Memory, Sam
 
 _RECENT = 2
@@ -101,8 +101,7 @@ class Sampler:
     def _resume(self, before: Stretch) -> _Sample:
         """Begin with what is cached, so that tracking gives the same result after an interruption."""
         matte, rival = (
-            None if one is None else np.divide(one, 255, dtype=np.float32)
-            for one in (before.mattes[-1], before.rival)
+            None if one is None else read_opacity(one) for one in (before.mattes[-1], before.rival)
         )
         memory = None if matte is None else self.sam.remember(self.encode(0), matte > 0.5)
         return _Sample(matte, memory, rival)

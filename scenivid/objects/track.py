@@ -190,7 +190,7 @@ class ObjectTrack:
 
     def _track(self, place: _Place, progress: Progress | None, done: int, total: int) -> Stretch:
         earlier = self._precede(place)
-        before = earlier and self._get(earlier)
+        before = self._get(earlier) if earlier else None
         if place.frames.start == self.frame:
             before = Stretch([self.selected])
         if before and len(place.frames) == 1:

@@ -188,7 +188,7 @@ class _Fill(Stage):
         alpha = getattr(part.source, "opacity", None)
         if alpha is not None:
             alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
-        outlined = self._upload([one.selected and one.selected.outlined for one in part.mattes])
+        outlined = self._upload([one.selected.outlined if one.selected else None for one in part.mattes])
         outlined = None if outlined is None else resize_to(outlined, size)
         objects = self._list_paints(part)
         drawing = draw(

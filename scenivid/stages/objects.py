@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, cast
 import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices, Rgb
+from scenivid.anime.faces.cast import Kept
 from scenivid.effects.masks.only import refine_mask
 from scenivid.effects.masks.spill import remove_spill
 from scenivid.imaging.canvas import Canvas
@@ -84,12 +85,15 @@ def spare_faces(things: Sequence[Thing], choose: Chooser | None) -> Chooser:
     That needs both the thing's matte and the face's role, so neither uncovers anybody by being wrong.
     """
 
-    def choose_spared(pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | None:
+    def choose_spared(pts: Fraction, person: Person, everybody: Sequence[Person]) -> CharacterChoices | Kept:
+        chosen = choose(pts, person, everybody) if choose else CharacterChoices()
+        if isinstance(chosen, Kept):
+            return chosen
         for thing in things:
             may_spare = thing.action != "only" and person.role in thing.roles
             if may_spare and contains_face(thing.matte(pts), person.place):
-                return None
-        return choose(pts, person, everybody) if choose else CharacterChoices()
+                return Kept(chosen)
+        return chosen
 
     return choose_spared
 
