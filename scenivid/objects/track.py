@@ -122,6 +122,8 @@ class ObjectTrack:
     def matte(self, frame: int) -> Grey | None:
         """The opacity of the thing in 0..255, at `source.size`; None if it is absent. This may track."""
         with self._lock:
+            if frame == self.frame:  # a preview of a click needs no tracking
+                return self.selected
             place = next((one for one in self._recent if frame in one.frames), None) or self._locate(frame)
             return self._get(place).mattes[place.frames.index(frame)]
 

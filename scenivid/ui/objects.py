@@ -55,7 +55,8 @@ class ObjectFinder:
         for text in settings.object or ():
             selection = ObjectEdit.parse(text).selection
             self.matte(source, selection, settings)
-            ObjectTrack(picker, selection).follow(range(frame, frame + 1))
+            if (track := ObjectTrack(picker, selection)).frame != frame:
+                track.follow(range(frame, frame + 1))
 
     @contextmanager
     def _use_picker(self, source: SourceFile, settings: StylizeSettings) -> Iterator[ObjectPicker]:

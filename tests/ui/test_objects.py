@@ -94,9 +94,15 @@ def test_following_can_be_cancelled_and_holds_up_no_preview(client, source, chil
     children.go.set()
 
 
-def test_a_still_follows_its_objects_to_its_frame(client, source, followed):
-    request = {"source": source, "style": "none", "at": 0.5, "object": ["5%,5%:keep"]}
-    assert client.post("/api/stills", json=request).status_code == 200
+def test_a_still_follows_its_objects_to_its_frame_unless_they_were_selected_there(client, source, followed):
+    request = {"source": source, "style": "cel", "object": ["50%,5%:keep"]}
+    after, before = (
+        np.asarray(Image.open(io.BytesIO(client.post("/api/stills", json=request | side).content)), int)
+        for side in ({"at": 0}, {"at": 0, "before": True})
+    )
+    change = np.abs(after - before).mean((0, 2))
+    assert change[-60:].mean() < change[:60].mean() / 4 and not followed
+    assert client.post("/api/stills", json=request | {"style": "none", "at": 0.5}).status_code == 200
     assert followed == [range(12, 13)]
     assert client.post("/api/live?options=" + '{"object":["5%25,5%25:keep"]}').status_code == 422
 
