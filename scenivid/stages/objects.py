@@ -133,8 +133,7 @@ class PlaceObjects(Stage):
                 people = _decide_people(people, resize(plane, matte.size))
             if thing.colour is not None:
                 paints[self.things.index(thing)] = plane, thing.colour
-        # A paint sets its thing apart. Without one, a wall would merge with an arm of its colour.
-        outlined = _unite([plane for thing, plane in found.items() if thing.colour is None])
+        outlined = _unite([plane for thing, plane in found.items() if thing.action == "keep"])
         if outlined is not None:
             outlined = smoothstep(gaussian_blur(outlined, _STEADY_LINE), *_LINE_EDGE)
         small = resize(cels, matte.size)
