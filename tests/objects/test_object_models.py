@@ -98,8 +98,9 @@ def test_a_drawn_thing_does_not_become_sky(render, monkeypatch):
     monkeypatch.setattr(layers, "sky_segmenter", lambda: by_colour)
     image = np.full((96, 128, 3), (110, 160, 235), np.uint8)
     image[64:] = 70, 110, 50
-    result = render(image, "0%,0%,40%,60%@0:draw", count=1, faces="keep", sky="night")
-    assert result[8:40, 8:40].mean() > result[8:40, 80:120].mean() + 50
+    result = render(image, "0%,0%,40%,60%@0:draw", count=1, faces="keep", sky="dusk")
+    redness = result[8:40, :, 0] - result[8:40, :, 2]
+    assert redness[:, 8:40].mean() < redness[:, 80:120].mean() - 25
 
 
 @pytest.mark.torch

@@ -22,7 +22,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import Field
 from scenivid.imaging.filters import square_kernel, to_uint8
 from scenivid.imaging.jit.kernels import clamp, kernel
-from scenivid.imaging.placement import evaluate, mix, to_host, update
+from scenivid.imaging.placement import evaluate, mix, place, to_host, update
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range, clip, convolve, lerp, maximum, minimum, pointwise, where_less
 from scenivid.imaging.ramps import smoothstep
@@ -203,6 +203,8 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     alpha[top:] = _cut_edge(result, without_lines[top:], key, colour, edge)[: rows - top]
     if scene.overlays is not None:
         keep_overlays(alpha, scene.source, scene.overlays)
+    if scene.matte and scene.matte.selected:
+        alpha *= place(1 - resize(scene.matte.selected.cels, result.size)[:rows], alpha)
     coarse_size = chroma_rows, result.chroma.shape[2]
     coarse = resize(alpha, coarse_size)
     if keep_shapes(alpha, coarse, scene.source, filmed[:rows]):

@@ -116,7 +116,6 @@ class Composite(PooledStage):
         if mask is not None:
             self._masking.append(mask)
         self.device = device if effects.sky or effects.glow else None
-        self._has_sky = bool(effects.sky)
         self._strength = strength
         self._optional = effects.optional
         self._tracks = effects.follow_motion
@@ -233,7 +232,7 @@ class Composite(PooledStage):
             overlays=overlays.opacity if overlays else None,
             optional=self._optional,
         )
-        _draw(scene, self._spare_from_sky(scene), min(1.0, self._strength / _FULL_FROM))
+        _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         if self._textures or self._overlay or self._masking:
             scene = scene.to_host()
         _draw(scene, self._textures, self._strength)
@@ -251,15 +250,6 @@ class Composite(PooledStage):
 
         assert isinstance(styled, Clip)
         return download_clip(scene.result, styled)
-
-    def _spare_from_sky(self, scene: Scene) -> list[Layer]:
-        """The drawing layers, with one that restores the cels of `--object` in front of the sky."""
-        selected = scene.matte.selected if scene.matte else None
-        if not (self._has_sky and selected and selected.cels.any()):
-            return self._drawing
-        sky, *others = self._drawing
-        plain = scene.result.copy()
-        return [sky, lambda scene: scene.result.mix(plain, selected.cels), *others]
 
     def _open(self, frame: Clip | StoredClip) -> Canvas:
         if self.device is None:
