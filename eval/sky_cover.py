@@ -51,7 +51,7 @@ def cut_sky(rgb: np.ndarray, model: SceneModel | None) -> np.ndarray:
     """The share of new sky in each pixel of an unstylized image."""
     canvas = Canvas.of(Clip(np.ascontiguousarray(rgb.transpose(2, 0, 1))[None], (Fraction(0),)))
     scene, cover = Scene(canvas, canvas), np.zeros(canvas.size, np.float32)
-    presence = observe(None, scene, sky_segmenter(), 0.0, model)
+    presence = observe(None, scene, sky_segmenter(), 0.0, model).kept
     if presence.opacity and (matte := sky_matte(scene, presence.shown)):
         cover[: len(matte.alphas[0])] = matte.alphas[0]
     return cover

@@ -127,6 +127,8 @@ class SkyState:
     moon: float = 1.0
     """The opacity of the painted moon, which gives way to anything that may be a filmed one."""
     wind: Wind = field(default_factory=Wind)
+    misfit: float | None = None
+    """What decides `fits`, filtered over time; None until the segmenter's sky has been read."""
 
 
 class Sky:
@@ -200,7 +202,7 @@ class Sky:
         shot, highlights = self.follow(scene)
         assert shot.hours is not None
         palette = palette_at(shot.hours)
-        opacity = shot.presence.opacity * shot.painted
+        opacity = shot.presence.kept.opacity * shot.painted
         if self._hour != "auto":
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         relit = float(smoothstep(shot.exposure, *_RELIGHTING.exposure))
@@ -228,17 +230,26 @@ class Sky:
         self._fade = state.fade if state else None
         self._time_s = state.time_s if state else 0.0
 
-    def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
+    def _advance(self, scene: Scene, found: Presence, elapsed_s: float, highlights: float) -> SkyState:
+        presence = found.kept
         time_s = float(scene.time_s)
         before = None if scene.cut else self._shot
         midtone = read_midtone(scene.footage, presence.shown)
         hour = self._hour if self._hour in HOURS else "day"
-        shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
+        shot = before or SkyState(time_s, found, highlights, midtone, hour=hour)
         handover = scene.handover
         rate = max(elapsed_s / _ADAPT_S, handover.light_share(elapsed_s))
         exposure = lerp(shot.exposure, highlights, rate)
         midtone = lerp(shot.midtone, midtone, rate)
-        shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
+        shot = replace(shot, time_s=time_s, presence=found, exposure=exposure, midtone=midtone)
+        reading = _read(scene, presence) if self._hour == "auto" else None
+        if found.opacity == 0:
+            shot = replace(shot, misfit=None)
+        elif self._hour == "auto" and not self._is_eager:
+            # Both skies must fit. A veto of its doubtful parts would make a patchy sky look clear.
+            readings = [reading] if presence is found else [reading, _read(scene, found)]
+            if misfits := [mood.misfit for _, mood in filter(None, readings)]:
+                shot = _follow_fit(shot, max(misfits), handover, elapsed_s, rate)
         if presence.opacity == 0:
             return replace(
                 shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour), outgoing=None, disc=None
@@ -246,11 +257,8 @@ class Sky:
 
         grey, valid = _tracked_image(scene)
         seen = shot.hour
-        if self._hour == "auto" and (reading := read_sky(scene.footage, presence.shown)):
-            seen, lit_ground = reading
-            mood = read_mood(scene.footage, presence.shown, seen, lit_ground)
-            if not self._is_eager:
-                shot = _follow_fit(shot, mood, handover, elapsed_s)
+        if reading:
+            seen, mood = reading
             shot = replace(shot, mood=shot.mood.approach(mood, rate) if shot.mood else mood)
         if shot.layout is None or shot.tracking is None or shot.hours is None:
             shot = replace(shot, hour=seen, hours=_only(seen))
@@ -294,8 +302,8 @@ class Sky:
         self, scene: Scene, shot: SkyState, palette: SkyPalette, relit: float, brightness: float
     ) -> None:
         assert shot.layout and shot.tracking and shot.fade and shot.hours is not None
-        result = scene.result
-        matte = sky_matte(scene, shot.presence.shown)
+        result, probability = scene.result, shot.presence.kept.shown
+        matte = sky_matte(scene, probability)
         is_auto = self._hour == "auto"  # the sky then takes the ground's light, and casts none
         if matte is None:
             if not is_auto:
@@ -305,14 +313,14 @@ class Sky:
         rows, hours = len(matte.alphas[0]), shot.hours
         water = shot.presence.water
         height = result.size[0]
-        mirror = water and find_mirror(scene.small, shot.presence.shown, water.shown, height)
+        mirror = water and find_mirror(scene.small, probability, water.shown, height)
         # Water also mirrors the sky behind the land, below the matte's last row.
         painted_rows = max(rows, mirror.sky_band.rows(height).stop) if mirror else rows
-        lit, dimmed = shot.fade.compare(scene.small, matte.drawn, shot.presence.shown)
+        lit, dimmed = shot.fade.compare(scene.small, matte.drawn, probability)
         brightness *= dimmed
         mood = shot.mood
         if mood is not None:
-            mood = mood.grade(lit, matte.drawn / np.float32(dimmed), shot.presence.shown)
+            mood = mood.grade(lit, matte.drawn / np.float32(dimmed), probability)
 
         def render(
             backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose, blown_s: float
@@ -326,16 +334,16 @@ class Sky:
         sky = render(self._backdrop, shot.layout, shot.tracking.pose, shot.wind.blown_s)
         if old := shot.outgoing:
             sky.mix(render(self._outgoing_backdrop, old.layout, old.pose, old.blown_s), old.weight)
-        if opinion := shot.presence.opinion:
-            keep_things(sky, scene, opinion.things, shot.presence.shown)
+        if left := shot.presence.remainder:
+            keep_things(sky, scene, left.opinion.things, probability)
         if shot.disc and isinstance(self._backdrop, PaintedSky):
-            draw_disc(sky, matte, shot.disc, scene, shot.presence.shown, shot.fade.gain)
+            draw_disc(sky, matte, shot.disc, scene, probability, shot.fade.gain)
         if brightness < 1:
             sky = Canvas(sky.luma * float(brightness), sky.chroma * float(brightness), sky.matrix)
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
         matte.unmix(result)
         if is_auto:
-            matte.show_through(result, upper, shot.presence.shown)
+            matte.show_through(result, upper, probability)
         else:
             # A drawing has set its own levels.
             dullness = 0.0 if scene.light else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
@@ -343,14 +351,22 @@ class Sky:
         if mirror:
             mirror.reflect(result, sky)
         matte.insert(result, upper)
-        if lights := find_lights(scene, shot.presence.shown, shot.midtone):
+        if lights := find_lights(scene, probability, shot.midtone):
             add_lights(scene, lights)
+
+
+def _read(scene: Scene, presence: Presence) -> tuple[str, Mood] | None:
+    """The time of day and the mood of a sky; None if no part of it is shown and certain."""
+    if not (presence.opacity and (reading := read_sky(scene.footage, presence.shown))):
+        return None
+    hour, lit_ground = reading
+    return hour, read_mood(scene.footage, presence.shown, hour, lit_ground)
 
 
 def _follow_filmed_sky(shot: SkyState, scene: Scene, previous: CameraPose, elapsed_s: float) -> SkyState:
     """Follow the clouds' motion, and the sun or the moon."""
     assert shot.tracking is not None
-    sky = shot.presence.shown
+    sky = shot.presence.kept.shown
     is_due = shot.disc is not None or shot.time_s % _DISC_INTERVAL_S < elapsed_s
     found = find_disc(scene.small, sky * _inside(scene, sky.shape)) if is_due else None
     disc = follow_disc(shot.disc, found, scene.small, (previous, shot.tracking.pose), elapsed_s)
@@ -365,17 +381,18 @@ def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:
     return replace(shot, outgoing=replace(shot.outgoing, weight=weight) if weight > 0 else None)
 
 
-def _follow_fit(shot: SkyState, seen: Mood, handover: Handover, elapsed_s: float) -> SkyState:
+def _follow_fit(shot: SkyState, misfit: float, handover: Handover, elapsed_s: float, rate: float) -> SkyState:
     """Decide when a sky is first seen whether it is painted. Only lasting, clear evidence changes that."""
-    if shot.mood is None:
-        return replace(shot, fits=seen.misfit < 1, painted=float(seen.misfit < 1))
+    if shot.misfit is None:
+        return replace(shot, misfit=misfit, fits=misfit < 1, painted=float(misfit < 1))
     if handover.content:
-        fits = seen.misfit < 1
+        fits = misfit < 1
     else:
-        fits = shot.mood.misfit < (_MISFIT_MARGIN if shot.fits else 1 / _MISFIT_MARGIN)
-        fits |= bool(handover.light) and seen.misfit < 1  # the light may have ended the gloom
+        fits = shot.misfit < (_MISFIT_MARGIN if shot.fits else 1 / _MISFIT_MARGIN)
+        fits |= bool(handover.light) and misfit < 1  # the light may have ended the gloom
     step = max(elapsed_s / _HOUR_S, handover.content_share(elapsed_s))
-    return replace(shot, fits=fits, painted=float(shot.painted + clamp(fits - shot.painted, -step, step)))
+    painted = float(shot.painted + clamp(fits - shot.painted, -step, step))
+    return replace(shot, misfit=float(lerp(shot.misfit, misfit, rate)), fits=fits, painted=painted)
 
 
 def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:
@@ -392,9 +409,12 @@ def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:
 
 def _adopt(shot: SkyState, scene: Scene) -> SkyState:
     """Convert another run's state of this frame to the size of `scene`."""
-    presence = _resize_track(shot.presence, scene.small.shape[:2])
+    size = scene.small.shape[:2]
+    presence = _resize_track(shot.presence, size)
     presence = replace(
-        presence, water=presence.water and _resize_track(presence.water, scene.small.shape[:2])
+        presence,
+        water=presence.water and _resize_track(presence.water, size),
+        remainder=presence.remainder and _resize_track(presence.remainder, size),
     )
     tracking = shot.tracking
     grey, valid = _tracked_image(scene)

@@ -1,4 +1,7 @@
-"""Where the sky is in each frame of a shot, and whether the shot has one at all."""
+"""Where the sky is in each frame of a shot, and whether the shot has one at all.
+
+The segmenter decides both alone. The scene model's veto is tracked beside that, so it can only take sky away.
+"""
 
 from __future__ import annotations
 
@@ -151,6 +154,17 @@ _CERTAIN = 0.9
 
 
 @dataclass(frozen=True, eq=False)
+class Remainder(MaskTrack):
+    """What the scene model's veto leaves of a `Presence`. Both masks move and fade alike."""
+
+    opinion: Opinion
+    accepted: bool
+    """Whether enough sky has been left at some time."""
+    opacity: float
+    """Follows `accepted` in a crossfade."""
+
+
+@dataclass(frozen=True, eq=False)
 class Presence(MaskTrack):
     """The sky of a shot up to some frame. Its mask is a probability, at the size of `Scene.small`."""
 
@@ -170,8 +184,17 @@ class Presence(MaskTrack):
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
     colour: tuple[float, ...] | None = None
     """The sky's mean RGB when the segmenter last confirmed it."""
-    opinion: Opinion | None = None
-    """The scene model's; None without that model, and while the segmenter finds no sky."""
+    remainder: Remainder | None = None
+    """None without the scene model, and while the segmenter finds no sky."""
+
+    @property
+    def kept(self) -> Presence:
+        """The sky that may be painted."""
+        if (left := self.remainder) is None:
+            return self
+        opacity = min(self.opacity, left.opacity)
+        accepted = self.accepted and left.accepted
+        return replace(self, estimate=left.estimate, shown=left.shown, accepted=accepted, opacity=opacity)
 
 
 @dataclass(frozen=True, eq=False)
@@ -179,10 +202,17 @@ class _Sighting:
     """What the networks say about a frame."""
 
     found: SkyDetection
-    """The segmenter's result, less what the scene model vetoes."""
     allowed: Plane | float = 1.0
     """The highest probability of sky that the scene model allows."""
     opinion: Opinion | None = None
+
+    def restrict(self, sky: Plane, sure: bool) -> Remainder | None:
+        """What the veto leaves of a probability of sky."""
+        if self.opinion is None:
+            return None
+        sky = np.minimum(sky, self.allowed)
+        accepted = sure and bool(np.mean(sky > _CERTAIN) > _DECISION.least_area)
+        return Remainder(self.opinion, accepted, float(accepted), estimate=sky, shown=sky)
 
 
 def observe(
@@ -195,7 +225,8 @@ def observe(
     """Update with the next frame; `before` is None at a cut. Without `model`, the segmenter decides alone."""
     if before is None:
         return _start(_look(None, scene, segment, model), scene)
-    before = replace(before, opinion=before.opinion and before.opinion.follow(scene))
+    if left := before.remainder:
+        before = replace(before, remainder=replace(left, opinion=left.opinion.follow(scene)))
     look = partial(_look, before, scene, segment, model)
     is_absent = not (before.sure or before.opacity)  # there is then nothing to carry along the flow
     interval = _SCHEDULE.transition_interval if scene.handover.content else _SCHEDULE.interval
@@ -209,7 +240,9 @@ def observe(
     now = _carry(before, motion, changed)
     if _is_due(now, changed, scene.small):
         now = _merge(now, look(), scene.small)
-    return _decide(replace(now.approach(_rate_sky(now)), water=_smooth_water(now)), elapsed_s)
+    rate = _rate_sky(now)
+    left = now.remainder and _fade_in(now.remainder.approach(rate), elapsed_s)
+    return _decide(replace(now.approach(rate), water=_smooth_water(now), remainder=left), elapsed_s)
 
 
 def eager(segment: Segmenter) -> Segmenter:
@@ -229,12 +262,11 @@ def eager(segment: Segmenter) -> Segmenter:
 def _look(before: Presence | None, scene: Scene, segment: Segmenter, model: SceneModel | None) -> _Sighting:
     """Run the segmenter, and consult the scene model if a sky may be painted."""
     found = _segment_within_bars(scene, segment)
-    if model is None or not (found.sure or (before and before.opacity)):
+    if model is None or not (found.sure or (before and (before.sure or before.opacity))):
         return _Sighting(found)
-    opinion, allowed = consult(before.opinion if before else None, model, scene, found.sky)
-    sky = np.minimum(found.sky, allowed)
-    sure = found.sure and bool(np.mean(sky > _CERTAIN) > _DECISION.least_area)
-    return _Sighting(SkyDetection(sky, sure, found.water), allowed, opinion)
+    earlier = before.remainder.opinion if before and before.remainder else None
+    opinion, allowed = consult(earlier, model, scene, found.sky)
+    return _Sighting(found, allowed, opinion)
 
 
 def _start(sighting: _Sighting, scene: Scene) -> Presence:
@@ -250,20 +282,27 @@ def _start(sighting: _Sighting, scene: Scene) -> Presence:
         water=None if found.water is None else MaskTrack(estimate=found.water, shown=found.water),
         seen=scene.small,
         colour=_mean_colour(scene.small, found.sky),
-        opinion=sighting.opinion,
+        remainder=sighting.restrict(found.sky, found.sure),
     )
 
 
 def _hand_over(before: Presence, found: Presence, scene: Scene, elapsed_s: float) -> Presence:
     """In a transition, approach what a cut at this frame would find. Nothing of the old sky is held."""
     share = scene.handover.content_share(elapsed_s)
-    gap = found.opacity - before.opacity
-    step = max(share * abs(gap), elapsed_s / _DECISION.fade_s)
-    found = replace(found, opacity=before.opacity + clamp(gap, -step, step))
+
+    def fade(opacity: float, target: float) -> float:
+        step = max(share * abs(target - opacity), elapsed_s / _DECISION.fade_s)
+        return float(opacity + clamp(target - opacity, -step, step))
+
+    found = replace(found, opacity=fade(before.opacity, found.opacity))
     if not before.opacity:
         return found
     carried = _carry(before, *_read_motion(scene))
-    probability = lerp(carried.shown, found.estimate, np.maximum(carried.stirred, np.float32(share)))
+    rate = np.maximum(carried.stirred, np.float32(share))
+    if left := found.remainder:
+        left = replace(left, shown=carried.kept.shown, opacity=fade(before.kept.opacity, left.opacity))
+        found = replace(found, remainder=left.approach(rate))
+    probability = lerp(carried.shown, found.estimate, rate)
     water = replace(_water_of(found), shown=_water_of(carried).shown).approach(share)
     is_visible = water.shown.max() > _SMOOTHING.faintest_water
     return replace(found, shown=probability, water=water if is_visible else None)
@@ -280,11 +319,13 @@ def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
     """Warp onto the next frame. `changed` is 1 where the flow doesn't explain that frame."""
     warp = FlowSampler(cv.split(motion.flow), changed.shape).linear
     disturbed = np.maximum(changed, _own_motion(motion, changed.shape))
+    left = before.remainder
     return replace(
         before.carry(warp(before.estimate), warp(before.shown), motion),
         stirred=np.maximum(_DISTURBANCE.decay * before.stirred, disturbed),
         water=before.water
         and MaskTrack(estimate=warp(before.water.estimate), shown=warp(before.water.shown)),
+        remainder=left and replace(left, estimate=warp(left.estimate), shown=warp(left.shown)),
     )
 
 
@@ -340,7 +381,7 @@ def _merge(now: Presence, sighting: _Sighting, rgb: Plane) -> Presence:
     colour = _mean_colour(rgb, sky) if sure else now.colour
     is_found_again = bool(np.sum((sky > _CERTAIN) & carried) > _HOLDING.found_again * np.sum(carried))
     if now.opacity > 0 and not (sure and is_found_again):
-        held = np.minimum(_hold(now.estimate, rgb), sighting.allowed)
+        held = _hold(now.estimate, rgb)
         if sure:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
@@ -357,8 +398,13 @@ def _merge(now: Presence, sighting: _Sighting, rgb: Plane) -> Presence:
         track = now.water and MaskTrack(estimate=np.zeros_like(sky), shown=shown)
     else:
         track = MaskTrack(estimate=water, shown=lerp(shown, np.minimum(water, shown.max()), unseen))
-    now = now.accept(sky, at_once)
-    return replace(now, water=track, sure=sure, seen=rgb, colour=colour, opinion=sighting.opinion)
+    left = sighting.restrict(sky, sure)
+    if left and (earlier := now.remainder):
+        accepted = left.accepted or earlier.accepted
+        left = replace(left, shown=earlier.shown, accepted=accepted, opacity=earlier.opacity).approach(
+            at_once
+        )
+    return replace(now.accept(sky, at_once), water=track, sure=sure, seen=rgb, colour=colour, remainder=left)
 
 
 def _find_returned(now: Presence, probability: Plane, rgb: Plane) -> Plane:
@@ -421,6 +467,11 @@ def _decide(now: Presence, elapsed_s: float) -> Presence:
     step = elapsed_s / _DECISION.fade_s
     opacity = clamp(now.opacity + (step if accepted else -step), 0.0, 1.0)
     return replace(now, accepted=accepted, doubt_s=doubt_s, opacity=opacity)
+
+
+def _fade_in(left: Remainder, elapsed_s: float) -> Remainder:
+    step = elapsed_s / _DECISION.fade_s
+    return replace(left, opacity=clamp(left.opacity + (step if left.accepted else -step), 0.0, 1.0))
 
 
 def _hold(sky: Plane, rgb: Plane) -> Plane:
