@@ -48,8 +48,8 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
         help="Options for single shots, in a file such as `scenivid shots` prints."),
     "painted": CommandOption("Style", "path", metavar="IMAGE[@TIME]|DIR", repeats=True, is_shared=False,
         help="Animate painted keyframes or sheets (see `scenivid frame`); repeatable. @TIME, or a frame"
-             " number in its name, places an image. Transparent areas show the source, or the style if you"
-             " pass --style; otherwise ProRes and PNG output holds only your paint, with alpha."),
+             " number in its name, places an image. Transparent areas show the style if you pass"
+             " --style. Otherwise they show the source, or stay clear in ProRes and PNG."),
     "propagation": CommandOption("Style", choices=PROPAGATIONS, default="auto", is_shared=False,
         help="How --painted moves the paint: cels cuts out the figures and moves them stiffly over one"
              " background, and flow moves each pixel by optical flow. auto chooses for each shot."),
