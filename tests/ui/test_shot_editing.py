@@ -208,7 +208,11 @@ def test_a_cut_that_a_script_has_removed_stays_removed_when_its_shot_is_changed(
     expect(page.locator(".mark_cut")).to_have_count(1)
     click_timeline(page, 0.5)
     page.get_by_role("radio", name="This shot").check()
-    page.get_by_role("radio", name="scene", exact=True).check()
+    previewed = {"style": "scene", "shots": [removal]}
+    with page.expect_request(
+        lambda one: one.url.endswith("/api/stills") and previewed.items() <= one.post_data_json.items()
+    ):
+        page.get_by_role("radio", name="scene", exact=True).check()
     paint(page)
     assert jobs(page)[1]["settings"]["shots"] == [{"at": 0.0208, "style": "scene"}, removal]
 

@@ -198,8 +198,15 @@ function shotOptions(entry?: ShotOptions): Options {
 }
 /** The options that the controls show and change. */
 export const editedOptions = computed(() => (editsShot.value ? shotOptions(shotEntry.value) : options.value));
-/** The options of the stage. The range and the size count, because they affect the sky and the light. */
-export const stageOptions = computed<Options>(() => ({ ...shotOptions(playheadEntry.value), format: null, hdr: null }));
+/** The cuts that the entries add or remove. */
+const cutEdits = computed(() => shotEntries.value.flatMap(({ at, cut }) => (cut === undefined ? [] : [{ at, cut }])));
+/** The options of the stage. The range, the size and the cuts count, because they affect the sky and the light. */
+export const stageOptions = computed<Options>(() => ({
+  ...shotOptions(playheadEntry.value),
+  shots: cutEdits.value.length ? cutEdits.value : null,
+  format: null,
+  hdr: null,
+}));
 /** The options of thumbnails and presets. */
 export const previewOptions = computed<Options>(() => ({
   ...editedOptions.value,
