@@ -47,11 +47,7 @@ _IGNORED_SETTINGS = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
-LOCAL_SETTINGS = (
-    "object",
-    "carried",
-    "named_faces",
-)
+LOCAL_SETTINGS = ("object", "carried", "named_faces")
 """Stored settings that change only some shots; see `shots.local_inputs`."""
 _INPUT_SETTINGS = ("mask", "painted_film", "shots")
 """Settings that hold results of `identify_input`."""
@@ -217,6 +213,7 @@ def digest_look(stored: Mapping[str, Any]) -> str:
     """Digest those of the `Fingerprint.settings` that determine the frames of every shot without an entry."""
     ignored = "shots", "audio", *LOCAL_SETTINGS
     look = {name: value for name, value in stored.items() if name not in ignored}
+    look["carried"] = None  # journals and records have stored digests with this key
     if stored.get("carried") and str(look["style"]).endswith(".npz"):  # the index stands in for a style
         look |= {"style": "painted", "network": None}
     return digest_json(look)

@@ -223,6 +223,8 @@ def find_outdated_feature(
         return "found and drew people"
     if "carried" in effects and has_flats:  # it had no inbetweens
         return "laid painted keyframes over this style"
+    if "carried" in effects and before.get("shots") and now.get("shots"):
+        return "combined painted keyframes with --shots"
     if "sky" in effects:
         return "painted skies"
     if "textures" in effects and probe(current.source).sample_aspect != 1:

@@ -117,6 +117,19 @@ def test_a_layer_begins_again_over_a_style_that_now_gets_inbetweens(tmp_path, st
     assert _continues(tmp_path, settings) == continues
 
 
+def test_entries_have_the_digest_that_release_2_0_stored(tmp_path):
+    (source := tmp_path / "in.mp4").write_bytes(b"a video")
+    settings = StylizeSettings(style="cel", shots=[{"at": 4, "saturation": 0}])
+    assert Fingerprint.of(source, settings, "weights").settings["shots"] == "06f26b99f0eca5434149"
+
+
+def test_keyframes_with_entries_begin_again_instead_of_being_refused(tmp_path, caplog):
+    settings = replace(_settings(tmp_path, f"{DIGEST}.npz"), style="cel", shots=[{"at": 4, "cut": True}])
+    _stop_in_release(tmp_path, settings, 14, shots="the digest of release 2.0")
+    assert not _continues(tmp_path, settings)
+    assert "combined painted keyframes with --shots differently" in caplog.text
+
+
 @pytest.mark.parametrize("through_file", [False, True])
 def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, through_file):
     (file := tmp_path / "mine.toml").write_text('base = "anime"')
