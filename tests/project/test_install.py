@@ -19,10 +19,10 @@ import pytest
 from base_installation import link_requirements
 
 ROOT = Path(__file__).resolve().parents[2]
-LARGEST = 23_800_000
+LARGEST = 23_900_000
 """Bytes: the styles with their earlier versions, RAFT, the two segmenters (3 MB each), the models of people's
 colours and accessories (1 MB each), the overlay matte (0.3 MB), the source StyleGAN2 (1.5 MB),
-the decoder of the scene model (0.2 MB), and the code."""
+the decoder of the scene model (0.2 MB), its decoder for the sky (0.1 MB), and the code."""
 
 
 @pytest.fixture(scope="module")
