@@ -31,6 +31,11 @@ def test_a_still_and_an_exported_frame_show_their_frame(client, source):
         assert round(np.mean(Image.open(io.BytesIO(response.content)).convert("RGB")) / 6) == 25
 
 
+def test_a_timecode_is_converted_at_the_rate_of_the_moving_frames(client, tmp_path):
+    source = upload(client, write_numbered(tmp_path / "paused.mp4"))
+    assert client.get("/api/times", params={"source": source, "at": "0:00:00:15"}).json() == {"seconds": 0.5}
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [

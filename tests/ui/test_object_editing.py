@@ -1,5 +1,7 @@
 """Selecting objects, and saying who a face is, in a browser. Stubs stand for the models."""
 
+from contextlib import contextmanager
+
 import pytest
 from pages import SCREENS, bring, needs_browser, options_sheet, paint, shot, sync_api, until, violations
 from test_cast import PORTRAITS
@@ -29,6 +31,24 @@ def expect_still(page, part):
     return page.expect_response(lambda got: got.ok and "stills" in got.url and part in got.request.post_data)
 
 
+@contextmanager
+def holding(page, route):
+    """The page's requests to this route reach the server only afterwards."""
+    held = []
+
+    def hold(request):
+        if held is None:
+            request.continue_()
+        else:
+            held.append(request)
+
+    page.route(f"**/api/{route}", hold)
+    yield
+    waiting, held = held, None
+    for request in waiting:
+        request.continue_()
+
+
 def test_objects_are_selected_followed_and_kept_across_a_reload_on_a_phone(page, clip, followed):
     def open_panel():
         with options_sheet(page):
@@ -41,8 +61,15 @@ def test_objects_are_selected_followed_and_kept_across_a_reload_on_a_phone(page,
     open_panel()
     layer = page.get_by_role("application")
     expect(layer).to_be_focused()
-    press(page, "Enter")
-    until(page, IS_CLEAR_FROM, 0.5)
+    with holding(page, "objects/follow"):
+        press(page, "Enter")
+        until(page, IS_CLEAR_FROM, 0.5)
+        expect(page.get_by_role("button", name="Cancel")).to_be_in_viewport(ratio=1)
+        shot(page, "objects-following")
+    page.get_by_role("radio", name="Only").check()
+    page.get_by_role("radio", name="New").check()
+    layer.press("Enter")  # the same place again
+    expect(page.get_by_role("radio", name="Object 1 Only")).to_be_checked()
     press(page, *["ArrowRight"] * 20, "ArrowUp", "-")
     until(page, IS_CLEAR_FROM, 0.7)
     page.get_by_role("radio", name="Part").check()
@@ -95,8 +122,9 @@ def test_a_face_and_a_turned_head_are_named_for_their_shot(page, clip, surveys):
 
     page.locator(".track input").fill("30")  # the stub finds no face of Person 2 there
     page.get_by_role("button", name="Mark Person 2 in this shot").click()
-    with expect_still(page, "51%,50%@1.25:is="):
+    with expect_still(page, "51%,50%@1.25:is="), holding(page, "faces"):
         press(page, "ArrowRight", "Enter")
+        page.get_by_role("button", name="Done").click()  # before the server has accepted the name
     page.reload()
     paint(page)
     assert jobs(page)[0]["settings"]["character"] == [

@@ -7,6 +7,7 @@ import av
 import pytest
 from pages import bring, needs_browser, paint, saved, shot, sync_api, until, violations
 from servers import h264_clip
+from test_times import write_numbered
 
 from scenivid.notes import note_code
 
@@ -149,6 +150,15 @@ def test_the_time_is_shown_in_minutes_and_seconds_and_accepts_a_timecode(page, c
     bring(page, clip)
     field = page.get_by_label("Timecode")
     for typed, shown in ("0.125", "0:00.12"), ("0:00:00:05", "0:00.20"), ("0:00,04", "0:00.04"):
+        field.fill(typed)
+        field.press("Enter")
+        expect(field).to_have_value(shown)
+
+
+def test_a_timecode_goes_to_the_time_of_the_command_line_at_a_variable_rate(page, tmp_path):
+    bring(page, write_numbered(tmp_path / "paused.mp4"))  # 30 fps with a pause, which makes about 9 fps
+    field = page.get_by_label("Timecode")
+    for typed, shown in ("0:00:00:15", "0:00.43"), ("20f", "0:03.57"):
         field.fill(typed)
         field.press("Enter")
         expect(field).to_have_value(shown)

@@ -97,7 +97,7 @@ def _start_task(
 
 
 def add_previews(router: APIRouter, service: UiService) -> None:
-    """Add the routes below /stills, /live, /cuts, /previews, /faces, /cast, /frames, /painted and /models."""
+    """Add the routes for single frames, times, cuts, previews, faces, keyframes and models."""
     faces = service.face_models
     states = "State of the face models: missing, downloading, failed or ready"
     router.get("/models/faces", summary=states)(faces.status)
@@ -148,6 +148,10 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         files = await run_in_threadpool(service.files, user, choices)
         stylized = await asyncio.wrap_future(service.stills.live(image, choices, files))
         return Response(stylized, media_type="image/jpeg")
+
+    @router.get("/times", summary="Convert a frame number or a timecode to seconds, as `start` does")
+    def convert_time(source: str, at: QueryTime, user: User) -> dict[str, float]:
+        return {"seconds": resolve_request(service.sources, user, source, {"at": at})["at"]}
 
     @router.get(
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"

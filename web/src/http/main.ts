@@ -88,6 +88,7 @@ const http: Backend = {
   },
   open: upload,
   find: async id => toSource(await get<ApiSource>(`sources?${query({ source: id })}`)),
+  seconds: async ({ id }, at) => (await get<{ seconds: number }>(`times?${query({ source: id, at })}`)).seconds,
   cuts: async ({ id }, start, end) => (await get<{ cuts: number[] }>(`cuts?${query({ source: id, start, end })}`)).cuts,
 
   async still({ id }, at, options, size, patient) {

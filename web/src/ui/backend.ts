@@ -263,6 +263,8 @@ export interface Backend {
   close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */
   find?(id: string): Promise<Source>;
+  /** The seconds of a frame number or a timecode, by the source's own frames, whose rate may vary. */
+  seconds?(source: Source, time: string): Promise<number>;
   /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time. */
   cuts?(source: Source, start: number, end: number): Promise<number[]>;
   /** Renders about five seconds from `at`, at most to the end of the trimmed range, until `signal` aborts. */

@@ -10,7 +10,7 @@ export const OTHER = "other";
 
 export const parseNamings = (values: string[] | null): Naming[] =>
   (values ?? []).flatMap(value => {
-    const [point, same] = value.toLowerCase().split(/:\s*is\s*=\s*/);
+    const [point, same] = value.toLowerCase().split(/[:,]\s*is\s*=\s*/);
     return same ? [{ value, point, same }] : [];
   });
 

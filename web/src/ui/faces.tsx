@@ -12,7 +12,9 @@ import { formatPlace } from "./selections.ts";
 import {
   backend,
   clip,
+  clips,
   drawsCels,
+  failure,
   frame,
   options,
   previewOptions,
@@ -24,6 +26,7 @@ import {
   stageOptions,
   styleDefaults,
   timeOf,
+  updateClip,
 } from "./state.ts";
 import { inBackground, Thumbnail } from "./thumbnail.tsx";
 
@@ -64,8 +67,9 @@ export const editedPoints = computed(() => [
 ]);
 /** The next click on the stage marks the head of the selected person. */
 const markingHead = signal(false);
-/** The naming that the back end is checking. An empty `same` removes one. */
-const checked = signal<{ same: string } | null>(null);
+selected.subscribe(() => (markingHead.value = false));
+/** The namings that the back end is checking. An empty `same` removes one. */
+const checking = signal<{ point: string; same: string }[]>([]);
 
 const frameOf = ({ at }: Face) => Math.round(at * (source.value?.rate ?? 0));
 const ownPoints = (face: Face) => [...face.chosen_by, ...(face.character ? [face.character] : []), face.point];
@@ -108,24 +112,38 @@ function setTraits(changes: Traits): void {
   });
 }
 
-/** Says who a face is in its shot. That is stored only once the back end has found both heads, and so it breaks no preview. */
+/**
+ * Says who a face is in its shot. That is stored only once the back end has found both heads, and so it breaks no preview.
+ * Meanwhile, the user may choose another face, frame or clip, or close the panel.
+ */
 async function nameFace({ point, named_by, at }: Pick<Face, "point" | "named_by" | "at">, same: string): Promise<void> {
   const added = same ? [`${point}:is=${same}`] : [],
-    rename = (values: string[] | null) => [...(values ?? []).filter(value => !named_by.includes(value)), ...added];
-  const request = (checked.value = { same }),
-    values = stageOptions.value;
+    isReplaced = (value: string) => named_by.includes(value) || parseNamings([value])[0]?.point === point,
+    rename = (values: string[] | null) => [...(values ?? []).filter(value => !isReplaced(value)), ...added];
+  const request = { point, same },
+    { key } = clip.value!,
+    values = stageOptions.value,
+    face = selected.value;
+  checking.value = [...checking.value.filter(one => one.point !== point), request];
+  failure.value = null;
   try {
     const list = await backend.faces!(source.value!, at, { ...values, character: rename(values.character) });
-    if (checked.value !== request) return;
-    const character = rename(clip.value!.character);
+    if (!checking.value.includes(request)) return;
+    const character = rename(clips.value.find(one => one.key === key)?.character ?? null);
     batch(() => {
+      updateClip(key, { character: character.length ? character : null });
+      if (selected.value !== face || found.value?.at !== at) return;
       found.value = { at, faces: list };
       selected.value = list.find(one => one.named_by.includes(added[0]) || one.point === point) ?? null;
-      setOptions({ character: character.length ? character : null });
     });
   } finally {
-    if (checked.value === request) checked.value = null;
+    checking.value = checking.value.filter(one => one !== request);
   }
+}
+
+function reset(): void {
+  checking.value = [];
+  setOptions({ character: null, keep_face: null });
 }
 
 /** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
@@ -179,7 +197,7 @@ export function FacePicker({ source: of }: { source: Source }) {
         if (!obsolete.aborted) found.value = { at, faces: list };
       }
     },
-    [at, editedPoints.value.length > 0, recognition.value],
+    [at, editedPoints.value.length > 0, namings.value, recognition.value],
   ); // a reset also removes a point that has made the search fail
   useLatest(
     async obsolete => {
@@ -197,8 +215,7 @@ export function FacePicker({ source: of }: { source: Source }) {
     () => () =>
       batch(() => {
         if (picking.value === "faces") picking.value = null;
-        cast.value = found.value = selected.value = unidentified.value = checked.value = null;
-        markingHead.value = false;
+        cast.value = found.value = selected.value = unidentified.value = null;
       }),
     [],
   );
@@ -314,7 +331,8 @@ function Identity({ face }: { face: Face | null }) {
         </div>
       )
     );
-  const same = checked.value?.same ?? parseNamings(face.named_by).at(-1)?.same ?? "",
+  const naming = checking.value.find(({ point }) => point === face.point) ?? parseNamings(face.named_by).at(-1),
+    same = naming?.same ?? "",
     named = people.find(one => one.point === same) ?? people.find(one => ownPoints(one).includes(same));
   // Somebody else joins the cast, but can't be named after themselves.
   const isItself = (one: Face) => same === OTHER && one.named_by.some(value => face.named_by.includes(value));
@@ -337,7 +355,7 @@ function Identity({ face }: { face: Face | null }) {
 }
 
 function hintKey(face: Face | null): Key {
-  if (!faces.value || checked.value) return "faces_searching";
+  if (!faces.value || checking.value.length) return "faces_searching";
   if (markingHead.value) return "head_about";
   if (face) return "face_keep_about";
   return faces.value.length ? "faces_about" : "faces_none";
@@ -349,7 +367,7 @@ export function FacePanel() {
     <section class="picker-panel panel" aria-labelledby="faces-title">
       <div class="row title">
         <h2 id="faces-title">{t("faces")}</h2>
-        <Button disabled={!editedPoints.value.length} onClick={() => setOptions({ character: null, keep_face: null })}>
+        <Button disabled={!editedPoints.value.length} onClick={reset}>
           {t("faces_reset")}
         </Button>
         <Button id="faces-done" onClick={() => (picking.value = null)}>

@@ -1,8 +1,8 @@
 /** The objects of the clip in view, which its options and those of its shots hold, and the changes to them. */
 import { batch, computed, signal } from "@preact/signals";
 import type { ShotOptions } from "./backend.ts";
-import { entryOf, type Shot, shotAt } from "./cuts.ts";
-import { positionOf } from "./i18n.ts";
+import { entryOf, shotAt } from "./cuts.ts";
+import { frameFrom } from "./i18n.ts";
 import { movePlayhead, picking } from "./playback.ts";
 import { formatObject, formatSelection, type Mark, parseObject, type Selection, type Thing } from "./selections.ts";
 import { timeForEntry, toShotsOption } from "./shots.tsx";
@@ -38,7 +38,8 @@ export const past = signal<Selection[]>([]);
 
 source.subscribe(() => picking.peek() === "objects" && (picking.value = null));
 
-export const frameOf = ({ selection }: Thing) => Math.floor(positionOf(selection.at, source.value!.rate));
+export const frameOf = ({ selection }: Thing) =>
+  Math.min(frameFrom(selection.at, source.value!.rate), source.value!.frames - 1);
 
 /** The shot in which an object was selected, as soon as its cuts are known. */
 export function shotOf(one: Thing) {
@@ -62,10 +63,19 @@ function replace(values: string[] | null | undefined, ids: (string | undefined)[
   return all.length ? all : null;
 }
 
-/** The entries of the shots without these selections, and with `next` in that of `shot`. An emptied entry is dropped. */
-function replaceInShots(ids: (string | undefined)[], shot?: Shot, next?: Thing): ShotOptions[] {
-  const target = shot && (entryOf(shot, shotEntries.value, source.value!) ?? { at: timeForEntry(shot, source.value!) }),
-    entries = new Set<ShotOptions>([...shotEntries.value, ...(target ? [target] : [])]);
+/** The entry that holds an object, even while its cuts are unknown. */
+export const entryWith = (one?: Listed) =>
+  shotEntries.value.find(entry => list(entry.object, true).some(({ id }) => id === one?.id));
+
+/** The entry of the shot in which an object was selected, or a new one for that shot. */
+function entryFor(one: Thing): ShotOptions | undefined {
+  const shot = shotOf(one);
+  return shot && (entryOf(shot, shotEntries.value, source.value!) ?? { at: timeForEntry(shot, source.value!) });
+}
+
+/** The entries of the shots without these selections, and with `next` in `target`. An emptied entry is dropped. */
+function replaceInShots(ids: (string | undefined)[], target?: ShotOptions, next?: Thing): ShotOptions[] {
+  const entries = new Set<ShotOptions>([...shotEntries.value, ...(target ? [target] : [])]);
   return [...entries].flatMap(entry => {
     const { object: before, ...rest } = entry,
       object = replace(before, ids, entry === target ? next : undefined);
@@ -79,11 +89,11 @@ function replaceInShots(ids: (string | undefined)[], shot?: Shot, next?: Thing):
 function store(old: Listed | undefined, next?: Omit<Listed, "id">): void {
   const id = next && formatSelection(next.selection),
     ids = [old?.id, id],
-    shot = next?.inShot ? shotOf(next) : undefined;
+    entry = next?.inShot ? (entryWith(old) ?? entryFor(next)) : undefined;
   batch(() => {
     setOptions({
-      object: replace(clip.value!.object, ids, shot ? undefined : next),
-      ...(takesShots.value && { shots: toShotsOption(replaceInShots(ids, shot, next)) }),
+      object: replace(clip.value!.object, ids, entry ? undefined : next),
+      ...(takesShots.value && { shots: toShotsOption(replaceInShots(ids, entry, next)) }),
     });
     selectedId.value = id ?? null;
   });
@@ -123,7 +133,9 @@ export function addMark(mark: Mark): void {
   const marks = [...(refined.value?.selection.marks ?? []).filter(old => !isReplaced(old)), mark];
   if (marks.every(({ kind }) => kind === "subtract")) return;
   if (refined.value) return changeSelection({ marks });
-  const selection = { at: timeOf(frame.value, source.value!), marks, extent: "auto" } as const;
+  const selection = { at: timeOf(frame.value, source.value!), marks, extent: "auto" } as const,
+    twin = objects.value.find(({ id }) => id === formatSelection(selection));
+  if (twin) return select(twin); // a new one would replace its action
   batch(() => {
     select();
     store(undefined, { selection, action: "keep", inShot: editsShot.value });

@@ -2,12 +2,12 @@
 import { useEffect } from "preact/hooks";
 import type { Failure, Source } from "./backend.ts";
 import { Button, Choice, Group, Icon, ProgressLine, Swatches } from "./controls.tsx";
-import { entryOf } from "./cuts.ts";
 import { Alert } from "./errors.tsx";
 import { type Key, t, timecode } from "./i18n.ts";
 import {
   change,
   changeSelection,
+  entryWith,
   frameOf,
   type Listed,
   objects,
@@ -24,7 +24,7 @@ import { corner, isLoaded, obstacle, outcome } from "./object-picker.tsx";
 import { cancelFollowing, followAgain, foundFrames, isFollowed, progress, trackingOf } from "./object-tracking.tsx";
 import { movePlayhead, picking } from "./playback.ts";
 import { ACTIONS, EXTENTS, needsCels } from "./selections.ts";
-import { drawsCels, options, shotEntries, source, takesShots } from "./state.ts";
+import { drawsCels, options, takesShots } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
 const PAINTS = ["#ffffff", "#26222b", "#c0392b", "#f2c23e", "#4c9a58", "#3f7cc9", "#e58bb0"];
@@ -39,10 +39,7 @@ function portraitOf({ selection: { at, marks } }: Listed) {
 }
 
 /** Whether the style that applies to an object draws cels. */
-function hasCels(one?: Listed): boolean {
-  const entry = one?.inShot ? entryOf(shotOf(one), shotEntries.value, source.value!) : undefined;
-  return drawsCels({ ...options.value, ...entry });
-}
+const hasCels = (one?: Listed) => drawsCels({ ...options.value, ...entryWith(one) });
 
 function Tiles() {
   return (
@@ -196,13 +193,15 @@ export function ObjectPanel({ of }: { of: Source }) {
           </Button>
         )}
       </div>
-      <Tools />
-      <Choices one={one} />
-      {!of.isImage && (
-        <div class="row last">
-          <Following of={of} />
-        </div>
-      )}
+      <div class="controls">
+        <Tools />
+        <Choices one={one} />
+        {!of.isImage && (
+          <div class="row last">
+            <Following of={of} />
+          </div>
+        )}
+      </div>
     </section>
   );
 }

@@ -96,7 +96,7 @@ export function timeForEntry({ first, end }: Shot, of: Source): number {
 /** Changes the options of the chosen shot, or else those of all shots. */
 export function setLook(changes: Partial<Settings>): void {
   if (!editsShot.value) return setOptions(changes);
-  const { at = timeForEntry(shot.value!, source.value!), cut, ...before } = shotEntry.value ?? {};
+  const { at = timeForEntry(shot.value!, source.value!), ...before } = shotEntry.value ?? {};
   const wanted: Partial<Options> = { ...before, ...changes };
   const style = wanted.style ?? options.value.style;
   // An entry can't leave an option to the style if the video sets it, so it names the style's value.
@@ -105,9 +105,11 @@ export function setLook(changes: Partial<Settings>): void {
   const differences = SHOT_OPTIONS.filter(name => name in wanted)
     .map(name => [name, wanted[name] ?? own[name] ?? null] as const)
     .filter(([name, value]) => value !== (inherited[name] ?? null));
-  const entry = { at, ...(cut !== undefined && { cut }), ...Object.fromEntries(differences) };
+  // A script's entry may have more than the controls offer, such as a cut or keyframes.
+  const others = Object.entries(before).filter(([name]) => !SHOT_OPTIONS.some(option => option === name));
+  const entry = { at, ...Object.fromEntries([...others, ...differences]) };
   batch(() => {
-    setEntries(differences.length || cut !== undefined ? [...otherEntries(), entry] : otherEntries());
+    setEntries(differences.length || others.length ? [...otherEntries(), entry] : otherEntries());
     lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
   });
 }

@@ -4,13 +4,14 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Source } from "./backend.ts";
 import { Button, focusSlider } from "./controls.tsx";
 import { entryOf, type Shot } from "./cuts.ts";
-import { frameFrom, type Key, parseTime, t, timecode } from "./i18n.ts";
+import { frameFrom, type Key, parseTime, positionOf, t, timecode } from "./i18n.ts";
 import { frameOf } from "./keyframe-edits.ts";
 import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
 import { ObjectSpans } from "./object-tracking.tsx";
 import { canPlay, motion, movePlayhead, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
 import { repairAt } from "./single-frame.tsx";
 import {
+  backend,
   chooseShot,
   clip,
   editsShot,
@@ -243,6 +244,20 @@ export function Transport() {
   );
 }
 
+/** Goes to a typed time at once. Only the back end knows the frames of a variable rate, so it may correct that. */
+async function seekTime(text: string, of: Source): Promise<void> {
+  const estimate = frameFrom(parseTime(text, of.rate), of.rate),
+    countsFrames = /f|(:.*){3}/.test(text);
+  if (estimate >= 0) seek(estimate);
+  if (!countsFrames) return;
+  const before = frame.value,
+    seconds = await backend.seconds?.(of, text).catch(() => undefined); // beyond the end, the estimate stays
+  if (seconds === undefined || source.value !== of || frame.value !== before) return;
+  // The stage shows the first frame from the playhead on, so that must not lie after the frame's start.
+  const index = Math.floor(positionOf(seconds, of.rate));
+  if (index !== before) seek(index);
+}
+
 function VideoControls({ of }: { of: Source }) {
   const { frames, rate } = of,
     [first, end] = rangeOf(options.value, of),
@@ -250,9 +265,8 @@ function VideoControls({ of }: { of: Source }) {
   const trim = (from: number, to: number) => setOptions(trimTo(from, to, of)),
     excerpt = Math.round(EXCERPT_S * rate);
   function enter() {
-    const index = frameFrom(parseTime(draft.value ?? "", rate), rate);
+    void seekTime(draft.value ?? "", of);
     draft.value = null;
-    if (index >= 0) seek(index);
   }
   function takeExcerpt() {
     const from = Math.min(frame.value, frames - excerpt);
