@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
 from itertools import pairwise
 from typing import cast
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
+from scenivid.errors import InputError
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import smoothstep
@@ -21,6 +23,7 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.masks import find_mismatch, refill
 from scenivid.motion.sampler import displace
 from scenivid.objects.sam import Image
+from scenivid.objects.source import ObjectSource
 
 _FLOW_SIDE = 448
 _FIT_STEPS = (3, 1)
@@ -45,21 +48,30 @@ class Carried:
 
 
 class Footage:
-    """Consecutive frames of one shot, in either direction."""
+    """Consecutive frames of one shot, in either direction. Indices count from the first of them."""
 
-    def __init__(self, images: Sequence[Image]) -> None:
-        self.images = images
-        self.size: tuple[int, int] = images[0].shape[:2]
-        small = working_size(*self.size, _FLOW_SIDE)
-        estimator = Dis(Effort.SPARSE)
-
-        @cache
-        def grey(index: int) -> Grey:
-            return cast(Grey, resize(cv.cvtColor(images[index], cv2.COLOR_RGB2GRAY), small))
-
-        # Half precision, since every flow of these frames is kept.
-        self._flow = cache(lambda one, other: estimator.between(grey(one), grey(other)).astype(np.float16))
+    def __init__(self, source: ObjectSource, frames: range) -> None:
+        self.size, self.last = source.size, len(frames) - 1
+        self._source, self._frames = source, frames
+        self._images: dict[int, Image] = {}
+        self._small = small = working_size(*self.size, _FLOW_SIDE)
+        self._estimator = Dis(Effort.SPARSE)
+        self._greys: dict[int, Grey] = {}
+        self._flows: dict[tuple[int, int], NDArray[np.float16]] = {}
+        """Half precision, since every flow of these frames is kept."""
         self._scale = np.divide(self.size, small, dtype=np.float32)[::-1]
+
+    def prefetch(self, indices: Sequence[int]) -> None:
+        """Read only these frames, which may be all that is needed."""
+        with suppress(InputError):  # they are damaged, and others will replace them
+            images = self._source.read([self._frames[index] for index in indices])
+            self._images.update(zip(indices, images, strict=True))
+
+    def image(self, index: int) -> Image:
+        """The first frame that hasn't been prefetched makes it read all."""
+        if index not in self._images:
+            self._images.update(enumerate(self._source.read(self._frames)))
+        return self._images[index]
 
     def carry(self, matte: Plane, source: int, target: int) -> Carried:
         """Carry the matte of one frame to another."""
@@ -78,9 +90,21 @@ class Footage:
         step = 1 if target > source else -1
         total = None
         for before, now in pairwise(range(source, target + step, step)):
-            flow = self._flow(now, before).astype(np.float32)
+            flow = self._estimate_flow(now, before)
             total = flow if total is None else flow + displace(total, flow)
             yield total
+
+    def _estimate_flow(self, one: int, other: int) -> Plane:
+        if (one, other) not in self._flows:
+            flow = self._estimator.between(self._read_grey(one), self._read_grey(other))
+            self._flows[one, other] = flow.astype(np.float16)
+        return self._flows[one, other].astype(np.float32)
+
+    def _read_grey(self, index: int) -> Grey:
+        if index not in self._greys:
+            grey = cv.cvtColor(self.image(index), cv2.COLOR_RGB2GRAY)
+            self._greys[index] = cast(Grey, resize(grey, self._small))
+        return self._greys[index]
 
     def _warp(self, matte: Plane, source: int, target: int, flow: Plane) -> Carried:
         flow = resize_linear(cv.multiply(flow, (*self._scale.tolist(), 0, 0)), self.size)
@@ -88,8 +112,8 @@ class Footage:
         trust = np.ones_like(matte)
         if (matte > 0).any():
             window = find_window(matte > 0, _REACH)
-            expected = _to_planes(displace(self.images[source], flow)[window])
-            image = _to_planes(self.images[target][window])
+            expected = _to_planes(displace(self.image(source), flow)[window])
+            image = _to_planes(self.image(target)[window])
             mismatch = find_mismatch(image, expected)
             matte[window] += mismatch * (refill(matte[window][None], expected, image)[0] - matte[window])
             trust[window] = 1 - mismatch

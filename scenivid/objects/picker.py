@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.objects import sam
 from scenivid.objects.carry import fit_matte, read_logits
 from scenivid.objects.sam import Features, Guess, Image
@@ -24,6 +24,8 @@ _MOST_DOUBTFUL = 1.5
 """The logit by which a mask is widened for each unit that its score lacks, and its limit. It closes holes."""
 _SAME_READING = 0.65
 """The IoU that a refined mask must have with the first."""
+_SPECK = 1.0
+"""The logit that a separate area of a mask must reach somewhere. Sleeves do, and stray blotches don't."""
 _LEAST_PIXELS = 12
 """Of a matte that isn't empty."""
 
@@ -59,7 +61,7 @@ class ObjectPicker:
         with self._lock:
             if self._last is None or self._last[0] != frame:
                 model = sam.load_sam(self.device)
-                image = self.source.read(range(frame, frame + 1))[0] if image is None else image
+                image = self.source.read([frame])[0] if image is None else image
                 self._last = frame, image, model.encode(image)
             return self._last[1:]
 
@@ -75,7 +77,7 @@ class ObjectPicker:
         before, after = first.logits > 0, refined.logits > 0
         is_same = np.count_nonzero(before & after) > _SAME_READING * np.count_nonzero(before | after)
         is_better = is_same and _count_errors(refined, points) <= _count_errors(first, points)
-        return (refined if is_better else first).logits
+        return _remove_specks((refined if is_better else first).logits)
 
 
 def _choose(guesses: Sequence[Guess], points: Sequence[Point], extent: Extent) -> Guess:
@@ -88,6 +90,12 @@ def _choose(guesses: Sequence[Guess], points: Sequence[Point], extent: Extent) -
     if extent == "part" and parts:
         return max(parts, key=lambda guess: guess.score)
     return whole if extent == "whole" else best
+
+
+def _remove_specks(logits: Plane) -> Plane:
+    areas = cv.connectedComponents((logits > 0).view(np.uint8))[1]
+    is_kept = np.isin(areas, areas[logits >= min(_SPECK, logits.max())])
+    return np.where(is_kept | (areas == 0), logits, np.float32(-_SPECK))
 
 
 def _measure_area(guess: Guess) -> int:

@@ -7,8 +7,9 @@ caller has kept.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import copy
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -34,6 +35,8 @@ Memory = dict[str, Any]
 
 _CPU_SIDE = 448
 """Of the model's square input. Its attention windows tile this size, whereas 512 is padded to 672."""
+_SCOUT_SIDE = 224
+"""The next smaller one that they tile. It takes less than a third of the time."""
 _GPU_SIDE = 1024
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 _SURE = 8.0
@@ -56,26 +59,33 @@ class Sam:
     """The model on one device. It keeps no state."""
 
     def __init__(self, weights: Path, device: str) -> None:
-        import transformers
         from safetensors import SafetensorError
         from safetensors.torch import load_file
+        from transformers import Sam2VideoInferenceSession
 
         self._device = torch.device(device)
         self._dtype = torch.bfloat16 if has_native_bf16(self._device) else torch.float32
-        self._side = side = _CPU_SIDE if self._device.type == "cpu" else _GPU_SIDE
-        config = transformers.Sam2VideoConfig(  # its defaults describe the tiny model
-            image_size=side,
-            memory_attention_rope_feat_sizes=[side // 16] * 2,
-            prompt_encoder_config={"image_size": side},
-            vision_config={"backbone_feature_sizes": [[side // stride] * 2 for stride in (4, 8, 16)]},
-        )
-        model: Any = transformers.Sam2VideoModel(config)
+        self._side = _CPU_SIDE if self._device.type == "cpu" else _GPU_SIDE
+        model = _make_network(self._side)
         try:
             model.load_state_dict(load_file(weights))
         except (OSError, RuntimeError, SafetensorError) as exc:
             raise CheckpointError(f"{weights} can't be loaded ({first_line(exc)}): delete it") from exc
-        self._model = model.eval().to(self._device)
-        self._session_class: Any = transformers.Sam2VideoInferenceSession
+        for layer in model.vision_encoder.modules():
+            if isinstance(layer, torch.nn.Linear):  # autocast would convert them for each frame
+                layer.to(self._dtype)
+        self._model = model.to(self._device)
+        self._session_class: Any = Sam2VideoInferenceSession
+
+    @cached_property
+    def scout(self) -> Sam | None:
+        """The same weights with a small input, which is enough to rule a frame out. A GPU needs none."""
+        if self._device.type != "cpu":
+            return None
+        scout = copy(self)
+        scout._side, scout._model = _SCOUT_SIDE, _make_network(_SCOUT_SIDE)
+        scout._model.load_state_dict(self._model.state_dict(), assign=True)
+        return scout
 
     def encode(self, image: Image) -> Features:
         square = cv2.resize(image, (self._side, self._side), interpolation=cv2.INTER_AREA)
@@ -166,6 +176,21 @@ def load_sam(device: str) -> Sam:
         import_module("torch")
         from transformers import Sam2VideoModel  # noqa: F401
     return load_published(SAM, lambda weights: Sam(weights, device))[1]
+
+
+def _make_network(side: int) -> Any:
+    """The tiny model for a square input, with uninitialized weights."""
+    from transformers import Sam2VideoConfig, Sam2VideoModel
+    from transformers.initialization import no_init_weights
+
+    config = Sam2VideoConfig(
+        image_size=side,
+        memory_attention_rope_feat_sizes=[side // 16] * 2,
+        prompt_encoder_config={"image_size": side},
+        vision_config={"backbone_feature_sizes": [[side // stride] * 2 for stride in (4, 8, 16)]},
+    )
+    with no_init_weights():
+        return Sam2VideoModel(config).eval()
 
 
 def _download(tensor: torch.Tensor) -> Plane:

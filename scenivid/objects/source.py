@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import closing
 from fractions import Fraction
 from functools import cached_property
@@ -90,9 +90,10 @@ class ObjectSource:
         info = self.reader.info
         return float(info.duration or self.starts.seconds(frame - 1) + 1 / info.rate_hz)
 
-    def read(self, frames: range) -> list[Image]:
-        """Read consecutive frames, in either direction. A damaged one is replaced by the nearest."""
-        with closing(read_frames(self.reader, sorted(frames), self.size, self._reading, self._lut)) as clips:
+    def read(self, frames: Sequence[int]) -> list[Image]:
+        """Read frames in any order. A damaged one is replaced by the nearest of the others."""
+        indices = sorted(set(frames))
+        with closing(read_frames(self.reader, indices, self.size, self._reading, self._lut)) as clips:
             images = {index: to_uint8(np.dstack(list(read_rgb(clip, self.size)))) for index, clip in clips}
         if not images:
             path, time_s = self.reader.info.path, self.seconds(frames[0])

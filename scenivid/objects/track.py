@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import io
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -26,12 +26,12 @@ from scenivid.machine.compiled_cache import entry_name, matte_cache
 from scenivid.objects import sam
 from scenivid.objects.carry import Footage
 from scenivid.objects.picker import ObjectPicker
-from scenivid.objects.sampling import Sampler, Spacing, Stretch, Target, measure_colours
+from scenivid.objects.sampling import Sampler, Spacing, Stretch, Target
 from scenivid.objects.selection import Selection
 
 Progress = Callable[[int, int], None]
 """Called with the finished and the total frames. An exception, such as `Cancelled`, ends the work."""
-TRACKING_VERSION = 3
+TRACKING_VERSION = 4
 """Raise this when the mattes change."""
 _USUAL_S, _LEAST_S = 0.45, 0.11
 """The time from one sample to the next on a CPU, and the same in the fastest motion."""
@@ -99,18 +99,14 @@ class ObjectTrack:
     def follow(self, frames: range | None = None, progress: Progress | None = None) -> list[Span]:
         """Track whatever these frames still need, by default all, and return where the thing is in them.
 
-        `progress` is called for each sample, and not at all if everything is cached. After an interruption,
-        another call continues with the stretch that was unfinished.
+        `progress` is called for each stretch and sample, and not at all if everything is cached. After an
+        interruption, another call continues with the stretch that was unfinished.
         """
         frames = range(self.source.starts.count) if frames is None else frames
         with self._lock:
             places = list(self._cover(frames))
             found: set[int] = set()
-            missing: dict[_Place, None] = {}
-            for place in places:
-                if place not in missing and _list_found(self._name(place)) is None:
-                    missing |= dict.fromkeys(self._list_missing(place, missing))
-            self._track_all(list(missing), progress)
+            self._track_all(self._plan(places), progress)
             for place in places:
                 if (numbers := _list_found(self._name(place))) is None:  # the cache can't be written
                     numbers = [at for at, one in enumerate(self._get(place).mattes) if one is not None]
@@ -118,6 +114,11 @@ class ObjectTrack:
         runs = (list(run) for is_found, run in groupby(frames, found.__contains__) if is_found)
         seconds = self.source.seconds
         return [Span(range(run[0], run[-1] + 1), seconds(run[0]), seconds(run[-1] + 1)) for run in runs]
+
+    def count_missing(self, frames: range) -> int:
+        """The total that `follow` would report for these frames."""
+        with self._lock:
+            return sum(len(place.frames) for place in self._plan(self._cover(frames)))
 
     def matte(self, frame: int) -> Grey | None:
         """The opacity of the thing in 0..255, at `source.size`; None if it is absent. This may track."""
@@ -128,6 +129,8 @@ class ObjectTrack:
             return self._get(place).mattes[place.frames.index(frame)]
 
     def _cover(self, frames: range) -> Iterator[_Place]:
+        if not self.source.cuts.knows(frames[1:]):  # one search is much quicker than one for each stretch
+            self.source.cuts.between(frames[0], frames[-1])
         frame = frames.start
         while frame < frames.stop:
             yield (place := self._locate(frame))
@@ -158,6 +161,14 @@ class ObjectTrack:
         frames = range(first - step * self._length, first + step, step)
         return None if first == place.origin else _Place(place.origin, frames)
 
+    def _plan(self, places: Iterable[_Place]) -> list[_Place]:
+        """What must be tracked for these stretches, in order."""
+        missing: dict[_Place, None] = {}
+        for place in places:
+            if place not in missing and _list_found(self._name(place)) is None:
+                missing |= dict.fromkeys(self._list_missing(place, missing))
+        return list(missing)
+
     def _list_missing(self, place: _Place, planned: dict[_Place, None]) -> list[_Place]:
         """A stretch, after those that it needs and that are neither at hand nor planned."""
         chain = [place]
@@ -183,6 +194,8 @@ class ObjectTrack:
     def _track_all(self, places: list[_Place], progress: Progress | None) -> None:
         done, total = 0, sum(len(place.frames) for place in places)
         for place in places:
+            if progress:
+                progress(done, total)
             stretch = self._track(place, progress, done, total)
             _store(self._name(place), stretch)
             self._keep(place, stretch)
@@ -198,7 +211,7 @@ class ObjectTrack:
         if before and len(place.frames) == 1:
             return before
         target = self._target
-        footage = Footage(self.source.read(place.frames))
+        footage = Footage(self.source, place.frames)
         reached = 0
 
         def encode(index: int) -> sam.Features:
@@ -206,19 +219,16 @@ class ObjectTrack:
             reached = max(reached, index)
             if progress:
                 progress(done + reached, total)
-            return self._picker.encode(place.frames[index], footage.images[index])[1]
+            return self._picker.encode(place.frames[index], footage.image(index))[1]
 
-        return Sampler(sam.load_sam(self._picker.device), target, footage, encode, self._spacing).follow(
-            before
-        )
+        model = sam.load_sam(self._picker.device)
+        return Sampler(model, target, footage, encode, self._spacing).follow(before)
 
     @cached_property
     def _target(self) -> Target:
         mask = self.selected > 127
         image, features = self._picker.encode(self.frame)
-        return Target(
-            sam.load_sam(self._picker.device).remember(features, mask), measure_colours(image, mask)
-        )
+        return Target.remember(sam.load_sam(self._picker.device), image, features, mask)
 
     def _name(self, place: _Place) -> str:
         return entry_name(self.key, place.origin, place.frames)

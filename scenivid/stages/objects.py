@@ -48,7 +48,7 @@ _STEADY_LINE = 2.0
 _LINE_EDGE = (0.3, 0.7)
 """A blur of a matte, and a ramp of the result, which take the wobble out of its outline."""
 _UNDER_OUTLINE = square_kernel(1)
-"""The rim of a kept thing that stays drawn, since its outline lies there and its matte may be too wide."""
+"""A matte's error, which the outline hides. A kept thing shrinks by it, and a paint spreads by it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -132,7 +132,7 @@ class PlaceObjects(Stage):
                 cels = np.maximum(cels, plane)
                 people = _decide_people(people, resize(plane, matte.size))
             if thing.colour is not None:
-                paints[self.things.index(thing)] = plane, thing.colour
+                paints[self.things.index(thing)] = cv.dilate(plane, _UNDER_OUTLINE), thing.colour
         outlined = _unite([plane for thing, plane in found.items() if thing.action == "keep"])
         if outlined is not None:
             outlined = smoothstep(gaussian_blur(outlined, _STEADY_LINE), *_LINE_EDGE)

@@ -1,10 +1,11 @@
 """Following a thing, with a stand-in for the model."""
 
 import shutil
+from dataclasses import replace
 
 import numpy as np
 import pytest
-from things import BLUE, RADIUS, RATE, RED, disc_mask, make_video, point_at
+from things import BLUE, RADIUS, RATE, RED, ColourSam, disc_mask, make_video, point_at
 
 from scenivid.errors import Cancelled, ConfigError
 from scenivid.objects import sam
@@ -76,12 +77,48 @@ def test_a_twin_is_not_taken_for_a_thing_that_has_left(tmp_path, model):
     assert not any(track.matte(frame)[disc_mask(95, 70)].any() for frame in span.frames)
 
 
+def test_a_mask_that_jumps_to_a_larger_neighbour_is_dropped_although_they_overlap(
+    tmp_path, model, monkeypatch
+):
+    video = make_video(tmp_path / "in.mkv", [(10, lambda index: [(40, 40, RED)])])
+    logits = np.where(disc_mask(62, 40, 21), 10, -10).astype(np.float32)
+    monkeypatch.setattr(model, "find", lambda *_: (sam.Guess(logits, 5.0), {}))
+    track = open_track(video, point_at(40, 40, 0))
+    mattes = (track.matte(frame) for frame in range(10))
+    assert not any(matte[40, 70] for matte in mattes if matte is not None)
+
+
 def test_a_thing_of_other_colours_is_not_taken_for_it_in_another_shot(video, model, monkeypatch):
     find = model.find
     monkeypatch.setattr(
         model, "find", lambda features, selected, _: find(features, selected | {"colour": BLUE}, [])
     )
     assert open_track(video).follow(range(15, 27)) == []
+
+
+def test_only_the_scout_looks_at_shots_without_the_thing_and_only_at_a_few_frames(
+    tmp_path, model, monkeypatch
+):
+    shots = [(5, lambda index: [(40, 40, RED)]), (60, lambda index: [(60, 50, BLUE)]), SHOTS[0]]
+    track = open_track(make_video(tmp_path / "in.mkv", shots), point_at(40, 40, 0))
+    model.scout, read, frames = ColourSam(), track.source.read, set()
+    monkeypatch.setattr(track.source, "read", lambda indices: frames.update(indices) or read(indices))
+    assert track.follow(range(5, 65)) == []
+    assert frames == {0, 5, 23, 41, 56, 64} and (model.encoded, model.scout.encoded) == (1, 6)
+    assert [span.frames for span in track.follow(range(5, 80))] == [range(65, 80)]
+
+
+def test_a_thing_that_is_found_late_is_followed_back_to_the_first_frame_of_its_shot(
+    video, model, monkeypatch
+):
+    find = model.find
+
+    def doubt_at_first(features, selected, recent):
+        guess, memory = find(features, selected, recent)
+        return replace(guess, score=1.0) if memory["centre"][1] > 95 else guess, memory
+
+    monkeypatch.setattr(model, "find", doubt_at_first)
+    assert [span.frames for span in open_track(video).follow(range(15))] == [range(15)]
 
 
 def test_an_excerpt_needs_only_its_shot_and_gets_the_mattes_of_a_whole_run(video, model, cache):
@@ -138,6 +175,13 @@ def test_further_clicks_in_a_frame_reuse_its_features(video, model):
     assert lies_on(whole, 70, 60) and np.array_equal(whole, boxed)
     assert 0 < part.sum() < 0.7 * whole.sum() and np.array_equal(part, subtracted)
     assert model.encoded == 1
+
+
+def test_a_doubtful_speck_is_no_part_of_a_selection(video, model, monkeypatch):
+    logits = np.select([disc_mask(70, 60), disc_mask(20, 20, 5), disc_mask(110, 20, 5)], [9, 0.8, 1.6], -9)
+    monkeypatch.setattr(model, "refine", lambda *_: sam.Guess(logits.astype(np.float32), 1.0))
+    matte = open_track(video).selected
+    assert matte[20, 20] == 0 and min(matte[60, 70], matte[20, 110]) > 200
 
 
 @pytest.mark.parametrize(

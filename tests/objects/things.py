@@ -61,6 +61,7 @@ class ColourSam:
     def __init__(self) -> None:
         self.encoded = 0
         self.most_memories = 0
+        self.scout = None
 
     def encode(self, image):
         self.encoded += 1

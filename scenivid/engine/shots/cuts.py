@@ -77,6 +77,10 @@ class SourceCuts:
         """Whether every frame has been decoded and judged."""
         return self._source.seconds is not None and bool(self._states.all())
 
+    def knows(self, frames: range) -> bool:
+        """Whether these frames of a file have been judged."""
+        return bool(self._states[frames.start : frames.stop].all())
+
     def begins_shot(self, pts: Fraction) -> bool:
         """Whether a frame does. In a pipe, the reader must have reached it."""
         if self._source.seconds is None:
