@@ -11,7 +11,9 @@ from __future__ import annotations
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
@@ -75,6 +77,18 @@ class ProgressState:
 
 
 ProgressDisplay = Callable[[ProgressState], None]
+step_display: ContextVar[ProgressDisplay] = ContextVar("step_display", default=lambda _: None)
+"""Shows a long step that precedes a run's first frame. None of its states is `finished`."""
+
+
+@contextmanager
+def show_steps(show: ProgressDisplay) -> Iterator[ProgressDisplay]:
+    """Set `step_display` for the runs that this thread starts in the block."""
+    token = step_display.set(show)
+    try:
+        yield show
+    finally:
+        step_display.reset(token)
 
 
 def throttle(show: ProgressDisplay, every_s: float) -> ProgressDisplay:

@@ -12,7 +12,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.terminal import escape_controls
-from scenivid.progress import Meter, ProgressDisplay, ProgressState, throttle
+from scenivid.progress import Meter, ProgressDisplay, ProgressState, show_steps, throttle
 
 ProgressCallback = Callable[[int, int | None], None]
 _PLAIN_S = 10.0
@@ -24,6 +24,12 @@ _JSON_S = 1.0
 @contextmanager
 def progress_display() -> Iterator[ProgressDisplay]:
     """Open the display that --progress and --quiet select."""
+    with _open_display() as show, show_steps(show):
+        yield show
+
+
+@contextmanager
+def _open_display() -> Iterator[ProgressDisplay]:
     context = click.get_current_context(silent=True)
     mode = context.meta.get("scenivid.progress", "auto") if context else "auto"
     if terminal.formatter() is None:  # --quiet; the log file still gets its lines

@@ -33,6 +33,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
 from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
+from scenivid.progress import ProgressState, show_steps, step_display
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
 from scenivid.video.patterns import check_output
@@ -160,6 +161,7 @@ class _Coordinator:
         self._expected: int | None = None
         self._lock = threading.Lock()
         self._on_setup = setup_observer.get()  # messages arrive in the pool's thread
+        self._show_step = step_display.get()
 
     def run(self) -> SplitPlan | None:
         """Find the cuts, stylize the parts and join them; return the split, or None if it can't be split."""
@@ -184,12 +186,14 @@ class _Coordinator:
             self._wait()
         return plan
 
-    def _on_scan_message(self, message: _ScanStarted | _PartEnd) -> None:
+    def _on_scan_message(self, message: ProgressState | _ScanStarted | _PartEnd) -> None:
         """Give each part of the video to a worker as soon as the search for cuts has found its end.
 
         If the scanning worker dies, another one scans from the beginning, so messages may be repeated.
         """
-        if isinstance(message, _ScanStarted):
+        if isinstance(message, ProgressState):
+            self._show_step(message)
+        elif isinstance(message, _ScanStarted):
             self._on_setup(RunSetup.of(self._job.settings, message.resolved))
             if self._journal.started:  # by now, the worker of the first part writes this journal
                 return
@@ -273,7 +277,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
         context.send(_PartEnd(boundary.frames))
 
     try:
-        with job.open_session(journal, context, finalize=False) as session:
+        with show_steps(context.send), job.open_session(journal, context, finalize=False) as session:
             session.check_entries()
             context.send(_ScanStarted(journal.resolved, session.writer.restartable, session.expected))
             if not session.writer.restartable:

@@ -18,7 +18,7 @@ from pathlib import Path
 from scenivid.errors import OutputError
 from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
-from scenivid.progress import Meter, ProgressDisplay, ProgressState
+from scenivid.progress import Meter, ProgressDisplay, ProgressState, show_steps
 
 CELS, FLOW, FACES = "animating the figures", "following the painting", "following the painting's faces"
 """The titles of the steps."""
@@ -149,7 +149,7 @@ def open_keyframe_meter(show: ProgressDisplay, renders: bool) -> Iterator[Keyfra
         while not closed.wait(_TICK_S):
             meter.refresh()
 
-    with ThreadPoolExecutor(1, "scenivid-progress") as pool:
+    with ThreadPoolExecutor(1, "scenivid-progress") as pool, show_steps(meter.refresh):
         ticking = pool.submit(tick)
         try:
             yield meter

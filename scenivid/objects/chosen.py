@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import logging
 import sys
 import threading
-import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
@@ -21,7 +19,8 @@ from scenivid.objects.carry import read_opacity
 from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
 from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack, Progress
+from scenivid.objects.track import ObjectTrack
+from scenivid.progress import Meter, step_display
 from scenivid.stages.objects import Thing, contains_face
 from scenivid.video.random_access import frame_index_at
 
@@ -30,9 +29,8 @@ if TYPE_CHECKING:
     from scenivid.perception.people import PeopleModels
     from scenivid.perception.people_parser import Parser
 
-_REPORT_S = 15.0
-"""The time between two messages about tracking."""
-_log = logging.getLogger(__name__)
+_STEP = "following the objects"
+"""The web UI recognizes this name."""
 
 
 class ObjectTracks:
@@ -46,7 +44,6 @@ class ObjectTracks:
         self._picker = ObjectPicker(self._source, str(request.device))
         self._tracks: dict[Selection, ObjectTrack] = {}
         self._lock = threading.Lock()
-        self._report_due_s = 0.0
 
     def list_things(self, has_cels: bool) -> list[Thing]:
         """Make each selection, so that a wrong one is reported before the first frame.
@@ -85,18 +82,31 @@ class ObjectTracks:
             assigned.append(replace(thing, roles=roles))
         return assigned, survey
 
-    def follow(self, settings: StylizeSettings, frames: range) -> dict[ObjectEdit, bool]:
+    def follow(self, spans: Iterable[tuple[StylizeSettings, range]]) -> dict[ObjectEdit, bool]:
         """Track those of these frames that the run has, and return whether each object appears in them."""
-        if not settings.changes_image and settings.outside != "transparent":
-            return {}
-        window = self._source.starts.window(settings.start, settings.duration)
-        frames = range(max(frames.start, window.start), min(frames.stop, window.stop))
-        edits = self._list(settings)
-        return {edit: bool(track.follow(frames, self._report_to(edit.selection))) for edit, track in edits}
+        tasks = [
+            (edit, track, self._trim(settings, frames))
+            for settings, frames in spans
+            if settings.changes_image or settings.outside == "transparent"
+            for edit, track in self._list(settings)
+        ]
+        missing = {(track, frames): track.count_missing(frames) for _, track, frames in tasks}
+        finished, total = 0, sum(missing.values())
+        update = Meter(step_display.get()).begin(_STEP)
+
+        def report(done: int, _: int) -> None:
+            if finished + done < total:  # a full bar would mean that the run has ended
+                update(finished + done, total)
+
+        found: dict[ObjectEdit, bool] = {}
+        for edit, track, frames in tasks:
+            found[edit] = bool(track.follow(frames, report)) or found.get(edit, False)
+            finished += missing.pop((track, frames), 0)
+        return found
 
     def describe(self, settings: StylizeSettings, frames: range) -> list[str]:
         """Identify what the objects change in these frames. Once any has `only`, all frames change."""
-        found = self.follow(settings, frames)
+        found = self.follow([(settings, frames)])
         edits = self._list(settings)
         changes = [f"{track.key} {edit.action} {edit.colour}" for edit, track in edits if found.get(edit)]
         return changes + ["only"] * any(edit.action == "only" for edit in found)
@@ -108,13 +118,9 @@ class ObjectTracks:
                 self._tracks[edit.selection] = ObjectTrack(self._picker, edit.selection)
         return [(edit, self._tracks[edit.selection]) for edit in edits]
 
-    def _report_to(self, selection: Selection) -> Progress:
-        def report(done: int, total: int) -> None:
-            if time.monotonic() >= self._report_due_s:
-                self._report_due_s = time.monotonic() + _REPORT_S
-                _log.info("Following the object at %s: %d of %d frames", selection, done, total)
-
-        return report
+    def _trim(self, settings: StylizeSettings, frames: range) -> range:
+        window = self._source.starts.window(settings.start, settings.duration)
+        return range(max(frames.start, window.start), min(frames.stop, window.stop))
 
     def _read(self, track: ObjectTrack, pts: Fraction) -> Plane | None:
         with self._lock:  # the tracks share the search for cuts
@@ -128,12 +134,10 @@ def follow_objects(spans: Sequence[tuple[Request, int, int | None]]) -> list[Obj
     Args:
         spans: requests, each with its first and its last frame. None stands for the end of the run.
     """
-    found: dict[ObjectEdit, bool] = {}
-    tracks = None
-    for request, first, last in spans:
-        if request.settings.object:
-            tracks = tracks or ObjectTracks(request)
-            frames = range(first, sys.maxsize if last is None else last + 1)
-            for edit, appears in tracks.follow(request.settings, frames).items():
-                found[edit] = appears or found.get(edit, False)
+    if not (spans := [span for span in spans if span[0].settings.object]):
+        return []
+    found = ObjectTracks(spans[0][0]).follow(
+        (request.settings, range(first, sys.maxsize if last is None else last + 1))
+        for request, first, last in spans
+    )
     return [edit for edit, appears in found.items() if not appears]

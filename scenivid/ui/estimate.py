@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from math import prod
@@ -29,6 +29,10 @@ _OUTPUT_COST = 0.18
 """The same for upscaling and encoding a pixel of the output."""
 _EFFECT_COST = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
+_FOLLOWING_COST, _SEARCH_COST = 3.0, 0.4
+"""Seconds on one core for a second of video that shows an object, and for one that doesn't."""
+_SHOWN_S = 15.0
+"""The time for which an object is assumed to be visible."""
 _MIN_FRAMES = 10
 """Jobs with fewer frames, above all images, are mostly start-up time and don't show the speed."""
 
@@ -65,6 +69,13 @@ def estimate(
         for count, source in zip(counts, sources, strict=True)
     )
     return {"frames": sum(counts), "seconds": round(speed.startup_s * len(sources) + cost * speed.pixel_s, 1)}
+
+
+def estimate_following(unfollowed_s: Iterable[float]) -> float:
+    """Return the seconds that it takes to follow objects through these durations of video."""
+    return sum(
+        _FOLLOWING_COST * min(one, _SHOWN_S) + _SEARCH_COST * max(one - _SHOWN_S, 0) for one in unfollowed_s
+    )
 
 
 def inference_pixels(size: tuple[int, int], choices: Choices) -> int:
@@ -123,7 +134,7 @@ def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpee
             choices.inference_size,
         ):
             continue
-        if job.updates:  # it has copied frames
+        if job.updates or job.choices.object:  # it has copied frames, or may have followed objects
             continue
         report = queue.jobs.report(job) or {}
         size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("inference_size")))

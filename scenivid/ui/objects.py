@@ -22,6 +22,7 @@ from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit, Selection
 from scenivid.objects.source import ObjectSource
 from scenivid.objects.track import ObjectTrack
+from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import strip_folders
 
@@ -57,6 +58,23 @@ class ObjectFinder:
             self.matte(source, selection, settings)
             if (track := ObjectTrack(picker, selection)).frame != frame:
                 track.follow(range(frame, frame + 1))
+
+    def measure_unfollowed(
+        self, source: SourceFile, choices: Choices, settings: StylizeSettings
+    ) -> list[float]:
+        """The seconds of video through which each selection of the run must still be followed.
+
+        `settings` are the `Choices.settings`, which lack the trimmed range.
+        """
+        start = exact_time(choices.start)
+        edits = locate_edits(source.path, settings)
+        picker = _open_picker(source.path, source, settings.lut, settings.device, edits)
+        frames = picker.source.starts.window(start, exact_time(choices.duration))
+        selections = {ObjectEdit.parse(text, start).selection for text in settings.object or ()}
+        counts = [len(frames)] * len(selections)
+        if picker.source.cuts.knows(frames[1:]):  # or else nothing was followed, and counting would decode
+            counts = [ObjectTrack(picker, selection).count_missing(frames) for selection in selections]
+        return [count / source.rate_hz for count in counts]
 
     @contextmanager
     def _use_picker(self, source: SourceFile, settings: StylizeSettings) -> Iterator[ObjectPicker]:

@@ -1,5 +1,6 @@
 """`--object` in whole runs, with a stand-in for the model."""
 
+import json
 import subprocess
 import sys
 from dataclasses import replace
@@ -16,8 +17,12 @@ from things import BLUE, RADIUS, RED, disc_mask, draw_frames, make_video, point_
 
 import scenivid
 from scenivid.cli import main
+from scenivid.cluster.pool import InlinePool
+from scenivid.dispatch import stylize_video
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import ConfigError
 from scenivid.objects import sam
+from scenivid.progress import show_steps
 
 SHOTS = [
     (8, lambda index: [(30 + 2 * index, 30, RED), (90, 70, BLUE)]),
@@ -114,6 +119,26 @@ def test_resumed_and_split_runs_are_the_same(tmp_path, model):
     check_resumed_and_split_runs(
         video, replace(PLAIN, codec=None, pixel_format=None, object=f"{ON_RED}:keep")
     )
+
+
+def test_the_command_line_shows_the_progress_of_following_unless_it_is_cached(video, model, capsys):
+    words = "stylize", video, video.with_name("out.mp4"), "--style=aozora", "--progress=json", "--overwrite"
+    for first in "following the objects", video.name:
+        assert run(*words, "--object", f"{ON_RED}:keep") == 0
+        events = map(json.loads, capsys.readouterr().err.splitlines())
+        states = [event for event in events if event["event"] == "progress"]
+        assert states[0]["name"] == first
+        assert [state["name"] for state in states if state["finished"]] == [video.name]
+
+
+def test_a_worker_that_updates_reports_all_shots_and_objects_as_one_step(video, model):
+    output, settings = video.with_name("out.mp4"), replace(PLAIN, codec=None, pixel_format=None, update=True)
+    scenivid.stylize(video, output, settings)
+    settings, states = replace(settings, object=(f"{ON_RED}:keep", f"{ON_BLUE}:keep")), []
+    with show_steps(states.append):
+        stylize_video(video, output, settings, pool=InlinePool(ModelCache()))
+    done = [state.done for state in states]
+    assert {state.total for state in states} == {50} and done == sorted(done) and 40 < done[-1] < 50
 
 
 def test_images_and_excerpts_get_the_thing_of_their_source(video, model, tmp_path):

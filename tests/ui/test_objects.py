@@ -117,6 +117,19 @@ def test_a_job_with_other_objects_or_names_updates_the_last_result(client, sourc
     assert [values["updates"] for values in children.values] == [False, True, True, True]
 
 
+def test_the_estimate_includes_what_is_still_to_be_followed(client, source, monkeypatch):
+    monkeypatch.setattr("scenivid.ui.api.jobs.estimate", lambda *_: {"seconds": 10.0})
+
+    def estimate(**fields):
+        return client.post("/api/estimate", json={"sources": [source], **fields}).json()["seconds"]
+
+    assert estimate() == 10 and estimate(object=["5%,5%:keep", "9%,9%:keep"]) == 16
+    assert estimate(object=["5%,5%:keep"], duration=0.5) == 11.5
+    monkeypatch.setattr("scenivid.engine.shots.cuts.SourceCuts.knows", lambda *_: True)
+    monkeypatch.setattr("scenivid.objects.track._list_found", lambda _: [])  # all is cached
+    assert estimate(object=["5%,5%:keep"]) == 10
+
+
 def test_bad_input_gets_one_line(client, source, children, followed, tmp_path):
     selections = {
         "120%,5%:keep": "outside the frame",

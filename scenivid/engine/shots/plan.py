@@ -182,20 +182,28 @@ class ShotPlanner:
 
     def _digest_shot(self, first: int, last: int | None, look: ShotLook | None) -> str:
         """Identify all that determines a shot's frames. None stands for the run's last frame, or its look."""
+        digest = look.digest if look else self._run_look
+        return self._local_inputs.digest(digest, *self._resolve_shot(first, last, look))
+
+    def _resolve_shot(
+        self, first: int, last: int | None, look: ShotLook | None
+    ) -> tuple[StylizeSettings, range]:
         settings = self.settings
         if look and look.entry:
             settings = resolve_times(self.source, settings_for_entry(settings, look.entry))
-        frames = range(first, sys.maxsize if last is None else last + 1)
-        return self._local_inputs.digest(look.digest if look else self._run_look, settings, frames)
+        return settings, range(first, sys.maxsize if last is None else last + 1)
 
     def _mark_copies(self, shots: list[PlannedShot], record: Record) -> list[PlannedShot]:
         """Mark the shots that the earlier output has with the same frames, lead-in and inputs."""
         ends = [*(start.boundary for start in record.shots[1:]), record.end]
         earlier = zip(record.shots, _list_lasts(record.shots), record.looks, ends, strict=True)
         rendered = {(start.cut, last, digest): (start, end) for start, last, digest, end in earlier}
+        resolved = [self._resolve_shot(shot.cut.frame, shot.last, shot.look) for shot in shots]
+        if any(settings.object for settings, _ in resolved):  # all at once, for one progress bar
+            self._local_inputs.open_objects().follow(resolved)
         marked = []
-        for shot in shots:
-            digest = self._digest_shot(shot.cut.frame, shot.last, shot.look)
+        for shot, (settings, frames) in zip(shots, resolved, strict=True):
+            digest = self._local_inputs.digest(shot.look.digest, settings, frames)
             start, end = rendered.get((shot.cut, shot.last, digest), (None, None))
             marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
         return marked

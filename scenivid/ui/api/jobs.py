@@ -19,7 +19,7 @@ from scenivid.ui.api.messages import JOB_OPTIONS, Body, JobBody, User, inline_fi
 from scenivid.ui.api.times import resolve_request
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
-from scenivid.ui.estimate import estimate, output_size
+from scenivid.ui.estimate import estimate, estimate_following, output_size
 from scenivid.ui.export_preview import preview_export
 from scenivid.ui.images import poster
 from scenivid.ui.service import UiService
@@ -80,6 +80,11 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
             size = output_size((first.height, first.width), choices, first.still)
             if queue.find_reusable(user, first.path, first.with_format(choices)):
                 estimates["seconds"] = None  # only the run knows which shots have changed
+            elif choices.object and estimates["seconds"] is not None:
+                source = service.sources.find(user, body.sources[0], choices)
+                settings = choices.settings(service.device, service.files(user, choices), source.path)
+                unfollowed_s = service.stills.objects.measure_unfollowed(source, choices, settings)
+                estimates["seconds"] = round(estimates["seconds"] + estimate_following(unfollowed_s), 1)
             estimates["height"], estimates["width"] = size
         return estimates
 

@@ -18,7 +18,7 @@ from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings, require_drawn_faces
 from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.keyframes.progress import open_keyframe_meter
-from scenivid.progress import Meter, throttle
+from scenivid.progress import Meter, show_steps, throttle
 from scenivid.ui.choices import FORMATS, Choices, as_paths, exact_time
 from scenivid.ui.shots import with_files
 from scenivid.ui.work.latest_frame import writing_frames
@@ -36,7 +36,7 @@ def render_job(values: Mapping[str, Any], meter: Meter) -> None:
     source, output = Path(values["source"]), Path(values["output"])
     settings = resolve_job(values)
     meter = Meter(throttle(meter.show, _PROGRESS_S))
-    with writing_frames(output.parent), Precompiler():
+    with writing_frames(output.parent), Precompiler(), show_steps(meter.show):
         if values["pictures"]:
             report = _render_painted(values, settings, meter)
         else:

@@ -1,6 +1,7 @@
 /** Polls the server's jobs. */
 import { signal } from "@preact/signals";
 import type { Failure, Job, Keyframes, Progress } from "../ui/backend.ts";
+import { percent, t } from "../ui/i18n.ts";
 import { failure, revision } from "../ui/state.ts";
 import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
 
@@ -69,6 +70,13 @@ export function toProgress(progress: ApiProgress): Progress {
   };
 }
 
+/** Following precedes the first frame, so its time left isn't that of the job. */
+function toJobProgress(found: ApiProgress): Progress {
+  const progress = toProgress(found);
+  if (found?.name !== "following the objects") return progress;
+  return { ...progress, label: `${t("object_following")} ${percent(progress.fraction ?? 0)}` };
+}
+
 export const toKeyframes = (found?: ApiKeyframes): Keyframes => ({
   transparent: found?.transparent,
   times: found?.placed?.map(({ time }) => time) ?? [],
@@ -90,7 +98,7 @@ function toJob(job: ApiJob): Job {
     command,
     options: { ...settings, style: over ?? settings.style, size: parseInt(settings.size || "") || null },
     source: { id: job.source, title: job.title, isImage: job.still },
-    progress: toProgress(job.progress),
+    progress: toJobProgress(job.progress),
     latest: latest.get(id),
     keyframes: toKeyframes(job.keyframes),
     flicker: job.flicker ?? undefined,

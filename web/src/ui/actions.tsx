@@ -9,6 +9,7 @@ import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from 
 import { canMeasure, showFlicker } from "./flicker.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
+import { progress as tracking } from "./object-tracking.tsx";
 import { KeyframeProgress } from "./paintings.tsx";
 import { following, inspected, picking, playResult, stop, watched } from "./playback.ts";
 import { obstacle } from "./round-trip.ts";
@@ -222,7 +223,8 @@ function EstimateLine() {
     wanted = options.value;
   const stale = useSignal(true);
   const waiting = !shown.value; // measuring the speed would delay the first picture
-  const inputs = [video?.id, wanted, waiting, revision.value, jobs.value.filter(one => one.state === "done").length];
+  const finished = jobs.value.filter(one => one.state === "done").length;
+  const inputs = [video?.id, wanted, waiting, revision.value, finished, !tracking.value];
   useLayoutEffect(() => void (stale.value = true), [JSON.stringify(inputs)]);
   useLatest(
     async signal => {
