@@ -1,25 +1,33 @@
-"""Time the repair of one shot through the command line, Python and the HTTP API.
+"""Time the repair of one shot, or of one thing, through the command line, Python and the HTTP API.
 
-    python eval/shot_repairs.py CLIP... [--shots 10] [--seconds 2] [--style anime]
+    python eval/shot_repairs.py CLIP... [--shots 10] [--seconds 2] [--style anime] [--objects VALUE...]
 
-The clips' beginnings are joined into an edit of 240×426 pixels at 25 fps, and repeated as often as necessary.
-Each interface renders that edit whole, then with another exposure in the middle shot, and then unchanged.
+The clips' beginnings are joined into an edit, and repeated as often as necessary. Each interface renders that
+edit whole, and then updates it: first with another exposure in the middle shot, and then without a change.
+With --objects, it is instead updated with each of these values of --object in turn, where '' stands for none.
+Only the first interface follows the thing; the others find its mattes in the cache.
+
 The figures are processor seconds. Only those of the command line include the start of a process.
+The peak memory is that of the interface's largest process.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import re
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from itertools import cycle
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 from urllib.request import urlopen
+from uuid import uuid4
 
 import imageio_ffmpeg
 import psutil
@@ -29,46 +37,65 @@ from programs import Program
 
 import scenivid
 
-_FILL = "scale=240:426:force_original_aspect_ratio=increase,crop=240:426,setsar=1"
 _POLL_S = 0.5
 
-Entries = list[dict[str, Any]]
-Render = Callable[[Entries], float]
-"""Updates an interface's output with these entries of `--shots`, and returns the processor seconds."""
+
+@dataclass(frozen=True)
+class Usage:
+    cpu_s: float
+    peak_mb: float
 
 
-def join_edit(clips: list[Path], shots: int, seconds: int, folder: Path) -> Path:
+Options = dict[str, list[Any]]
+"""`shots` and `object`, as Python takes them."""
+Render = Callable[[Options], Usage]
+"""Updates an interface's output."""
+
+
+def join_edit(shots: list[Path], seconds: int, width: int, rate_hz: int, folder: Path) -> Path:
+    """The edit is upright. Its metadata is unique, so that nothing about it is cached."""
     ffmpeg = [imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", "-v", "error", "-y"]
-    once, edit = str(folder / "once.mp4"), folder / "edit.mp4"
-    frames, numbers = seconds * RATE_HZ, range(len(clips))
-    graph = "".join(f"[{one}:v]fps={RATE_HZ},trim=end_frame={frames},{_FILL}[v{one}];" for one in numbers)
-    graph += "".join(f"[v{one}]" for one in numbers) + f"concat={len(clips)},format=yuv420p"
-    inputs = [word for clip in clips for word in ("-i", str(clip))]
-    subprocess.run([*ffmpeg, *inputs, "-filter_complex", graph, "-an", once], check=True)
-    repeat = "-stream_loop", "-1", "-i", once, "-frames:v", str(shots * frames), "-preset", "veryfast"
-    subprocess.run([*ffmpeg, *repeat, str(edit)], check=True)
+    size = f"{width}:{width * 8 // 9 * 2}"
+    fill = f"fps={rate_hz},scale={size}:force_original_aspect_ratio=increase,crop={size},setsar=1"
+    cut = "-vf", f"{fill},format=yuv420p", "-frames:v", str(seconds * rate_hz), "-an"
+    names = {clip: f"{number}.mp4" for number, clip in enumerate(dict.fromkeys(shots))}
+    for clip, name in names.items():
+        subprocess.run([*ffmpeg, "-i", clip, *cut, folder / name], check=True)
+    listing, edit = folder / "shots.txt", folder / "edit.mp4"
+    listing.write_text("".join(f"file {names[clip]}\n" for clip in shots), encoding="utf-8")
+    join = "-f", "concat", "-i", listing, "-preset", "veryfast", "-metadata", f"comment={uuid4()}"
+    subprocess.run([*ffmpeg, *join, edit], check=True)
     return edit
+
+
+def list_shots(clips: list[Path], count: int, period: int | None) -> list[Path]:
+    """The clips in turn. The first recurs with this period, and the others fill the shots in between."""
+    others = cycle(clips[1:])
+    return [next(others) if number % (period or len(clips)) else clips[0] for number in range(count)]
 
 
 @contextmanager
 def through_command(edit: Path, style: str) -> Iterator[Render]:
     file = edit.with_name("shots.toml")
-    words = "-m", "scenivid", "stylize", "{source}", "{result}", "--style", style, "--update"
 
-    def render(entries: Entries) -> float:
-        file.write_text(tomli_w.dumps({"shot": entries}), encoding="utf-8")
-        options = ("--shots", str(file)) if entries else ()
-        return Program((sys.executable, *words, *options)).used(edit, "command.mp4").cpu_s
+    def render(options: Options) -> Usage:
+        words = ["-m", "scenivid", "stylize", "{source}", "{result}", "--style", style, "--update"]
+        words += [f"--object={value}" for value in options.get("object", ())]
+        if entries := options.get("shots"):
+            file.write_text(tomli_w.dumps({"shot": entries}), encoding="utf-8")
+            words += "--shots", str(file)
+        used = Program((sys.executable, *words)).used(edit, "command.mp4")
+        return Usage(used.cpu_s, used.peak_mb)
 
     yield render
 
 
 @contextmanager
 def through_python(edit: Path, style: str) -> Iterator[Render]:
-    def render(entries: Entries) -> float:
+    def render(options: Options) -> Usage:
         began = time.process_time()
-        scenivid.stylize(edit, edit.with_name("python.mp4"), style=style, shots=entries, update=True)
-        return time.process_time() - began
+        scenivid.stylize(edit, edit.with_name("python.mp4"), style=style, update=True, **options)
+        return Usage(time.process_time() - began, _read_peak_mb(psutil.Process()))
 
     yield render
 
@@ -84,15 +111,16 @@ def through_api(edit: Path, style: str) -> Iterator[Render]:
         with urlopen(url, json.dumps(fields).encode() if fields else None) as response:
             return json.load(response)
 
-    def render(entries: Entries) -> float:
-        began = _count_cpu_s(server)
-        job = request("api/jobs", source=str(edit), style=style, shots=entries)
+    def render(options: Options) -> Usage:
+        began, peak_mb = _count_cpu_s(server), 0.0
+        job = request("api/jobs", source=str(edit), style=style, **options)
         while job["state"] in ("queued", "running"):
             time.sleep(_POLL_S)
+            peak_mb = max(peak_mb, *map(_read_peak_mb, (server, *server.children(recursive=True))))
             job = request(f"api/jobs/{job['id']}")
         if job["state"] != "done":
             raise RuntimeError(job["error"])
-        return _count_cpu_s(server) - began
+        return Usage(_count_cpu_s(server) - began, peak_mb)
 
     with psutil.Popen(command, stdout=subprocess.DEVNULL) as server:
         try:
@@ -111,6 +139,14 @@ def _count_cpu_s(process: psutil.Process) -> float:
     return float(sum(one.user + one.system + one.children_user + one.children_system for one in times))
 
 
+def _read_peak_mb(process: psutil.Process) -> float:
+    """The peak resident memory so far. It is 0 for a process that has ended, and outside Linux."""
+    with suppress(OSError, TypeError):
+        status = Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8")
+        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
+    return 0.0
+
+
 INTERFACES = {"command": through_command, "python": through_python, "api": through_api}
 
 
@@ -119,20 +155,30 @@ def main() -> None:
     parser.add_argument("clips", type=Path, nargs="+")
     parser.add_argument("--shots", type=int, default=10)
     parser.add_argument("--seconds", type=int, default=2, help="of each shot")
+    parser.add_argument("--period", type=int, help="shots from one use of the first clip to the next")
+    parser.add_argument("--width", type=int, default=240)
+    parser.add_argument("--rate", type=int, default=RATE_HZ, help="frames per second")
+    parser.add_argument("--objects", nargs="+", metavar="VALUE")
     parser.add_argument("--style", default="anime")
     parser.add_argument("--through", nargs="+", choices=INTERFACES, default=INTERFACES)
     options = parser.parse_args()
     repair = [{"at": (options.shots // 2 + 0.5) * options.seconds, "exposure": 0.5}]
+    steps = [("Whole", {}), ("One shot", {"shots": repair}), ("Unchanged", {"shots": repair})]
+    if options.objects:
+        steps[1:] = [(value or "None", {"object": [value] if value else []}) for value in options.objects]
     with TemporaryDirectory() as folder:
-        edit = join_edit(options.clips[: options.shots], options.shots, options.seconds, Path(folder))
+        shots = list_shots(options.clips, options.shots, options.period)
+        edit = join_edit(shots, options.seconds, options.width, options.rate, Path(folder))
         listing = Program((sys.executable, "-m", "scenivid", "shots", "{source}")).used(edit)
         print(f"`scenivid shots`: {listing.cpu_s:.1f}\n")
-        print("| | Whole | One shot | Its share, % | Unchanged |\n|---|--:|--:|--:|--:|")
+        print("|", *(f"| {title}" for title, _ in steps), "|\n|---" + "|--:" * len(steps) + "|")
         for name in options.through:
+            print("|", name, end=" ")
             with INTERFACES[name](edit, options.style) as render:
-                whole, one, unchanged = render([]), render(repair), render(repair)
-            figures = whole, one, 100 * one / whole, unchanged
-            print("|", name, *(f"| {figure:.1f}" for figure in figures), "|", flush=True)
+                for _, step in steps:
+                    used = render(step)
+                    print(f"| {used.cpu_s:.1f} ({used.peak_mb:.0f} MB)", end=" ", flush=True)
+            print("|")
 
 
 if __name__ == "__main__":
