@@ -352,7 +352,9 @@ def _continue_track(seen: Observation, handover: Handover) -> FaceTrack:
     track = seen.track
     if seen.visibility.drawn.on and not (seen.visibility.mesh.on or seen.visibility.form.on):
         track = replace(track, presence=-np.inf)
-    return track.expire() if handover.content or seen.replaced else track
+    may_have_vanished = seen.visibility.drawn.on and (track.unseen or seen.feature_opacity < 1)
+    is_changing = handover.content or seen.replaced or may_have_vanished
+    return track.expire() if is_changing else track
 
 
 def _question(person: Person, seen: Observation) -> Person:

@@ -22,7 +22,7 @@ from scenivid.perception.faces.head import LIP_MARGIN
 from scenivid.perception.faces.landmarks import with_eyes
 from scenivid.perception.labels.label_map import Label
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, MOUTH
+from scenivid.perception.people_parser import ANIMAL, EYE, FACE, FACIAL_HAIR, MOUTH
 from scenivid.perception.people_tracker import People, PeopleTracker
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
@@ -223,7 +223,10 @@ def test_a_wavering_confidence_leaves_no_ghosts_of_wrinkles(studio):
         assert np.ptp(scene.result.luma[99:102, 73]) < 0.02
 
 
-def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_for_half_a_second(studio):
+@pytest.mark.parametrize(("presence", "is_clear"), [(20, True), (6, False)])
+def test_a_punch_hides_the_eyes_at_once_and_only_a_clear_view_brings_them_back_at_once(
+    studio, presence, is_clear
+):
     def glove(image):
         return cv2.circle(image, (100, 135), 32, np.multiply(HAIR, 255).tolist(), -1)
 
@@ -234,9 +237,55 @@ def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_for_half_a_
     studio.sees_eyes = True
     shown = []
     for _ in range(20):
-        layer(scene := studio.scene(actor))
+        layer(scene := studio.scene(Actor(presence=presence)))
         shown.append(has_eyes(scene.result.read(), actor))
-    assert not any(shown[:11]) and shown[-1]
+    assert shown[:11] == [is_clear] * 11 and shown[-1]
+
+
+def dissolve(studio, actor, shares, lost_below):
+    """Yield each scene and the layer as an actor dissolves. The parser goes on seeing the skin."""
+    wall = np.multiply(WALL, 255)
+    layer = people(studio)
+    drawn(layer, studio, actor)
+    parts = observed(layer).parts.copy()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("scenivid.perception.people_tracker.parse_head", lambda *_: parts)
+        for share in shares:
+            scene = studio.scene(actor, retouch=lambda image, share=share: wall + share * (image - wall))
+            if share < lost_below:
+                studio.actors = ()
+            parts[EYE] *= share > 1.5 * lost_below
+            layer(scene)
+            yield scene, layer
+
+
+@pytest.mark.parametrize("skin", [SKINS[0], SKINS[-1]])
+def test_a_drawing_ends_with_a_face_that_dissolves(studio, skin):
+    frames = dissolve(studio, Actor(skin=skin), np.linspace(0.95, 0, 20), lost_below=0.3)
+    amounts = [abs(scene.result.luma - scene.source.luma).max() for scene, _ in frames]
+    assert amounts[-8] > 0.05 and amounts[-1] < 0.01
+
+
+def test_fading_features_never_show_the_filmed_ones(studio):
+    actor = Actor(y=70, unit=55)
+    eyes = np.s_[55:85, 60:140]
+    frames = dissolve(studio, actor, np.linspace(0.95, 0.05, 19), lost_below=0)
+    contrasts = []
+    for scene, layer in frames:
+        assert observed(layer).visibility.drawn.level == 1
+        contrasts.append((np.ptp(scene.result.luma[eyes]), np.ptp(scene.source.luma[eyes])))
+    (first, _), (last, filmed) = contrasts[0], contrasts[-1]
+    assert last < 0.5 * filmed < 0.1 * first
+
+
+@pytest.mark.parametrize("change", [{"yaw": 0.06}, {"x": 4}, {"jaw": 0.03}, {"light": -0.06}])
+def test_a_face_that_moves_or_darkens_does_not_fade(studio, change):
+    layer = people(studio)
+    for frame in range(10):
+        studio.light = 1 + frame * change.get("light", 0)
+        pose = {name: getattr(Actor, name) + frame * one for name, one in change.items() if name != "light"}
+        layer(studio.scene(Actor(**pose)))
+        assert observed(layer).feature_opacity == 1
 
 
 def test_the_paint_is_steadier_than_the_style_beneath_it(studio):

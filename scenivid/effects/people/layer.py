@@ -19,7 +19,7 @@ from scenivid.anime.faces.hair import draw_hair_shine
 from scenivid.anime.faces.hands import keep_hands
 from scenivid.anime.faces.jaw import taper_jaw
 from scenivid.anime.faces.mouth import draw_mouth
-from scenivid.anime.faces.palette import filter_skin, measure_skin, mix_palette
+from scenivid.anime.faces.palette import FacePalette, filter_skin, measure_skin, mix_palette
 from scenivid.anime.faces.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
@@ -28,6 +28,8 @@ from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import Head
 
 _NO_MODELS = f"Faces are not redrawn, because {Note.NO_FACE_MODELS}: run `scenivid weights fetch faces`"
+_FEATURE_REACH = 1.5
+"""Head units beyond the mesh within which glasses and the shine of the hair lie."""
 
 
 class Faces:
@@ -81,9 +83,12 @@ class Faces:
         colour = 1.0 if scene.light is None else np.asarray(scene.light.colour).item()
         for number, (head, character) in reversed(faces.items()):  # smaller faces are farther away
             cel = frame.through(head.face.matrix)
-            level = cast.people.faces[number].visibility.skin.level
-            with keep_hands(cel, head, cast.labels.maps[number], cast.labels.hands, level):
-                self._draw(cel, head.face, character, styled[number], skins[number], colour)
+            seen = cast.people.faces[number]
+            opacity = seen.feature_opacity
+            with keep_hands(
+                cel, head, cast.labels.maps[number], cast.labels.hands, seen.visibility.skin.level
+            ):
+                self._draw(cel, head.face, character, styled[number], skins[number], colour, opacity)
             if character.visibility.has_features:
                 scene.applied("faces")
 
@@ -119,12 +124,20 @@ class Faces:
         return faces
 
     def _draw(
-        self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array, colour: float
+        self,
+        cel: Cel,
+        face: Face,
+        character: Character,
+        styled: Array,
+        paint: Array,
+        colour: float,
+        opacity: float,
     ) -> None:
-        """Draw one face on a cel in its head coordinates. The last arguments are those of `mix_palette`."""
-        matte = character.matte
-        grid = cel.through(matte.grid.view.matrix)
-        palette = mix_palette(paint, styled, matte, colour)
+        """Draw one face on a cel in its head coordinates.
+
+        `styled`, `paint` and `colour` are as in `mix_palette`. Only the features get `opacity`.
+        """
+        palette = mix_palette(paint, styled, character.matte, colour)
         cel = replace(
             cel,
             saturation=palette.saturation,
@@ -134,6 +147,16 @@ class Faces:
         skin = paint_skin(cel, face, character, styled, palette)
         if not character.visibility.has_features:
             return
+        with cel.within(face.mesh, _FEATURE_REACH).group(opacity) if opacity < 1 else nullcontext():
+            self._draw_features(cel, skin, face, character, palette)
+        taper_jaw(cel, face, character.jaw, character.traits, self._strength * character.visibility.jaw_level)
+
+    def _draw_features(
+        self, cel: Cel, skin: Cel, face: Face, character: Character, palette: FacePalette
+    ) -> None:
+        """`skin` is the same cel, clipped to the skin."""
+        matte = character.matte
+        grid = cel.through(matte.grid.view.matrix)
         draw_hair_shine(cel, face, character, palette)
         draw_cheeks(skin, face, character)
         draw_creases(skin, face, character, palette)
@@ -143,7 +166,6 @@ class Faces:
             draw_mouth(uncovered, face, character, palette, self._strength)
         draw_eyes(uncovered, face, character, palette, self._strength)
         draw_glasses(cel, face, character, palette)
-        taper_jaw(cel, face, character.jaw, character.traits, self._strength * character.visibility.jaw_level)
 
 
 def _report_absence(scene: Scene, cast: Cast) -> None:

@@ -8,6 +8,7 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
+from scenivid.perception.faces.dissolving import Remainder, measure_remainder
 from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
 from scenivid.perception.faces.eye_votes import add_votes, carry_votes, vote_for
@@ -39,6 +40,13 @@ class Observation:
     votes: Array | None = None
     """As in `eye_votes.py`; None while the mesh is trusted."""
     headwear: Headwear | None = None
+    remainder: Remainder | None = None
+    """None while nothing of the face is drawn."""
+
+    @property
+    def feature_opacity(self) -> float:
+        """Below 1 while the face dissolves."""
+        return self.remainder.feature_opacity if self.remainder else 1.0
 
     @property
     def is_seen(self) -> bool:
@@ -73,7 +81,7 @@ def observe(
         seen = _locate_features(seen, head, step)
     elif seen.visibility.mesh.on:
         seen = replace(seen, eyes=EyePlaces.on_mesh(track.face))
-    seen = replace(seen, replaced=replaced)
+    seen = replace(_follow_dissolve(seen, elapsed_s, step), replaced=replaced)
     is_current = seen.traits and track.is_unchanged and not (seen.replaced or seen.expression.may_be_blink)
     if is_current or not seen.visibility.mesh.on:
         return seen
@@ -111,6 +119,16 @@ def _update_votes(models: PeopleModels, seen: Observation, head: Head, elapsed_s
     else:
         votes = seen.votes if track.held else carry_votes(seen.votes, track.slip, elapsed_s)
     return add_votes(votes, models, head, track.presence) if track.needs_parsing else votes
+
+
+def _follow_dissolve(seen: Observation, elapsed_s: float, step: float) -> Observation:
+    """End the drawing together with its source. While any model finds the face, that stays covered."""
+    if not seen.visibility.skin.level:
+        return replace(seen, remainder=None)
+    remainder = measure_remainder(seen.remainder, seen.track, elapsed_s, step)
+    if seen.track.unseen and remainder.cover < 1:
+        seen = replace(seen, visibility=seen.visibility.limit(remainder.cover))
+    return replace(seen, remainder=remainder)
 
 
 def _locate_features(seen: Observation, head: Head, step: float) -> Observation:

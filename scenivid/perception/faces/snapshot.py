@@ -21,10 +21,18 @@ _BACKGROUND = 16  # the border that holds the background
 _SILHOUETTE = 25  # the border that holds the silhouette too
 _NOISE_SIGMA = 1.5  # a blur that removes sensor noise
 _COVERING_SIGMA = 2.5  # a blur that removes what a slightly wrong flow leaves
+_ON_HEAD = slice(8, -8, 3)  # the rows and columns at which edges are compared
 
 
 def snapshot_view(face: Face) -> View:
     return View.square(face.centre, _UNITS * face.unit, _SIDE)
+
+
+def sample_edges(snapshot: Array) -> Array:
+    """The changes between neighbouring parts of a head, down and across, as one vector."""
+    coarse = gaussian_blur(snapshot, _COVERING_SIGMA)[_ON_HEAD, _ON_HEAD]
+    edges = np.concatenate([np.diff(coarse, axis=axis).ravel() for axis in (0, 1)])
+    return np.asarray(edges / (coarse.mean() + _BLACK))
 
 
 def any_change(now: Array, before: Array, border: int = _BACKGROUND) -> float:

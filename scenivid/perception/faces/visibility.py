@@ -7,6 +7,8 @@ A head has one of three treatments. It keeps that for at least half a second, an
   They are legible only on a silhouette, so no skin may lie in front of it.
 - Any other head keeps all its filmed features.
 
+A clear view from the front never waits for its drawing, and gets it at once if it was just uncovered.
+
 Each part has a `Fader`. As its level falls, the feature first shrinks to the filmed one, and then dissolves
 into the style's drawing of it. What covers a face doesn't wait for that: the matte clips the drawing at once.
 Each pair of thresholds holds the value at which a part is given up, and that at which it is taken up.
@@ -14,6 +16,7 @@ Each pair of thresholds holds the value at which a part is given up, and that at
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -52,6 +55,8 @@ _CUT_OFF = 1.0  # head units below the lips within which the frame cuts off the 
 _ON_CHEEK = (0.9, 0.7)  # the probability of the face at the mesh's lips, minus the highest one of a mouth
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
+_CLEAR = 8.0  # the logit from which a face that isn't turned doesn't waver between two treatments
+_UNCOVERING = 0.25  # the `FaceTrack.change` of a hand that leaves such a face
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
 _SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn has about 0.15
 _MOVED = 0.45  # the sum of that over which a head keeps a treatment without evidence; three frames of a turn
@@ -63,6 +68,7 @@ _PITCH = (0.95, 0.8)  # radians
 
 # Yaw in radians. The mesh underestimates it: a full profile has about 1.
 _FORM_YAW = (1.12, 1.02)  # beyond this, the landmarks no longer fit
+_CLEAR_YAW = 0.6  # up to this, only a cover or a blur loses them
 _HALF_HIDDEN = (0.3, 0.6)  # a ramp over which the far half of the nose and the lips stops counting
 _FAR_EYE_YAW = (0.9, 0.8)  # the eye is behind the nose
 
@@ -92,13 +98,22 @@ class Visibility:
 
     def limit(self, level: float) -> Visibility:
         """The same with no level above `level`."""
+        limited = self._map(lambda part: Fader(part.on and level > 0, min(part.level, level)))
+        return replace(limited, mesh=self.mesh)
 
-        def cap(part: Fader) -> Fader:
-            return Fader(part.on and level > 0, min(part.level, level))
+    def complete(self) -> Visibility:
+        """The same with each part that is switched on at its full level."""
+        return self._map(lambda part: replace(part, level=max(part.level, float(part.on))))
 
-        skin, drawn, form, nose, mouth = map(cap, (self.skin, self.drawn, self.form, self.nose, self.mouth))
-        eyes = tuple(map(cap, self.eyes))
-        return Visibility(skin, self.mesh, drawn, form, eyes, nose, mouth, self.shows_eye)
+    def release(self) -> Visibility:
+        """The same with no part that is switched off waiting to return."""
+        return self._map(lambda part: part if part.on else replace(part, wait_s=0.0))
+
+    def _map(self, change: Callable[[Fader], Fader]) -> Visibility:
+        parts = self.skin, self.mesh, self.drawn, self.form, self.nose, self.mouth
+        skin, mesh, drawn, form, nose, mouth = map(change, parts)
+        eyes = tuple(map(change, self.eyes))
+        return Visibility(skin, mesh, drawn, form, eyes, nose, mouth, self.shows_eye, self.unsupported)
 
     @property
     def features(self) -> tuple[Fader, ...]:
@@ -162,6 +177,9 @@ def check_visibility(
 
     fit = 1.0 if parsed else _rate_fit(head)
     as_face = min(placed, ramp(abs(face.yaw), *_FORM_YAW), fit)
+    is_clear = min(as_face, max(evidence)) == 1 and track.presence > _CLEAR and abs(face.yaw) < _CLEAR_YAW
+    if is_clear:
+        before = before.release()
     silhouette = _rate_silhouette(head, parsed.places if parsed else EyePlaces.on_mesh(face))
     as_profile = min(skin.on, max(evidence), fit, silhouette, ramp(face.unit, *_PROFILE_SIZE))
     is_adrift = not skin.on or (not track.has_mesh and track.surprise > _ADRIFT)
@@ -179,7 +197,7 @@ def check_visibility(
     )
     nose, mouth = (_rate_uncovered(head, points) for points in (_NOSE, LIPS))
     is_hidden = not placed and not mouth  # what is left of the mouth would lie on what covers it
-    return Visibility(
+    after = Visibility(
         skin=skin,
         mesh=mesh,
         drawn=drawn,
@@ -190,6 +208,7 @@ def check_visibility(
         shows_eye=bool(skin.on and max(evidence) == 1),
         unsupported=unsupported,
     )
+    return after.complete() if is_clear and track.change > _UNCOVERING else after
 
 
 def _choose_treatment(
