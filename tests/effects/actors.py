@@ -17,9 +17,9 @@ from scenivid.perception import people_parser as parts
 from scenivid.perception import people_tracker
 from scenivid.perception.faces import (
     accessories,
-    expression,
     eye_votes,
     facial_hair,
+    grin,
     head,
     landmarks,
     placement,
@@ -148,7 +148,7 @@ class Studio:
         monkeypatch.setattr("scenivid.stages.overlays.faces.search_squares", self.detect)
         monkeypatch.setattr(accessories, "classify_accessories", self.classify)
         monkeypatch.setattr(facial_hair, "classify_cut", self.classify_cut)
-        monkeypatch.setattr(expression, "rate_grin", lambda _: 0.0)
+        monkeypatch.setattr(grin, "rate_grin", lambda _: 0.0)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(eye_votes, "detect_eyes", self.detect_eyes)
         monkeypatch.setattr(people_tracker, "parse_head", self.parse_head)

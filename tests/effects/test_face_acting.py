@@ -13,9 +13,10 @@ from face_rig import FaceRig
 from scenivid.anime.character_choices import CharacterChoices, Design
 from scenivid.anime.faces.design_choice import cast_design, choose_design
 from scenivid.anime.faces.eye_designs import DESIGNS, mix_designs
-from scenivid.perception.faces import expression
+from scenivid.perception.faces import grin
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
 from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import Head
 
 
 class Laugher(Actor):
@@ -180,7 +181,7 @@ def test_a_smile_is_as_broad_in_profile_as_from_the_front(film, monkeypatch):
 @pytest.mark.parametrize("skin", [Actor.skin, (0.33, 0.21, 0.16)])
 @pytest.mark.parametrize(("unit", "yaw", "is_drawn"), [(40, 0, True), (70, 0.6, True), (70, 0, False)])
 def test_a_grin_that_an_unreliable_mesh_misses_gets_its_teeth(film, monkeypatch, skin, unit, yaw, is_drawn):
-    monkeypatch.setattr(expression, "rate_grin", lambda _: 0.9)
+    monkeypatch.setattr(grin, "rate_grin", lambda _: 0.9)
     actor = Actor(y=50, unit=unit, yaw=yaw, skin=skin)
     image, character = film(actor)
     x, y = actor.face.points[13, :2].astype(int)
@@ -191,10 +192,47 @@ def test_a_grin_that_an_unreliable_mesh_misses_gets_its_teeth(film, monkeypatch,
 @pytest.mark.parametrize(("usual", "stray"), [(0.05, 0.9), (0.9, 0.05)])
 def test_one_stray_frame_neither_begins_nor_ends_a_grin(film, monkeypatch, usual, stray):
     ratings = iter([usual, stray])
-    monkeypatch.setattr(expression, "rate_grin", lambda _: next(ratings, usual))
-    monkeypatch.setattr(expression, "_GRIN_SPACING_S", 0.0)
+    monkeypatch.setattr(grin, "rate_grin", lambda _: next(ratings, usual))
+    monkeypatch.setattr(grin, "_SPACING_S", 0.0)
     assert film(NEAR, NEAR)[1].expression.grin.shown.level == round(usual)
     assert next(ratings, None) is None
+
+
+@pytest.mark.parametrize("skin", [Actor.skin, (0.33, 0.21, 0.16)])
+@pytest.mark.parametrize("rating", [0.0, 0.9])
+def test_a_drawn_profile_gets_teeth_only_in_a_grin(film, monkeypatch, skin, rating):
+    monkeypatch.setattr(grin, "rate_grin", lambda _: rating)
+    actor = replace(NEAR, yaw=0.6, presence=-10, skin=skin)
+    image, character = film(actor)
+    x, y = actor.face.points[13, :2].astype(int)
+    assert character.visibility.drawn.on and not character.visibility.form.on
+    assert (image[y - 6 : y + 8, x, 2].max() > 1.4 * skin[2]) == bool(rating)
+    assert (character.expression.smile > 0.7) == bool(rating)
+
+
+@pytest.mark.parametrize(("teeth", "smile", "is_grin"), [(1, 0.3, True), (0, 0.3, False), (1, 0.0, False)])
+def test_teeth_that_the_model_misses_in_a_turn_count_only_with_a_smile(
+    film, monkeypatch, teeth, smile, is_grin
+):
+    monkeypatch.setattr(Face, "smile", smile)
+    _, character = film(replace(NEAR, yaw=0.6, jaw=0.08, teeth=teeth))
+    assert character.expression.grin.shown.on == is_grin
+
+
+@pytest.mark.parametrize(
+    ("jaw", "rating", "smiles"), [(0.12, 0.0, False), (0.12, 0.25, True), (0, 0.0, True)]
+)
+def test_the_open_mouth_of_speech_is_no_broad_smile(film, monkeypatch, jaw, rating, smiles):
+    monkeypatch.setattr(grin, "rate_grin", lambda _: rating)
+    monkeypatch.setattr(Face, "smile", 0.6)
+    assert (film(replace(NEAR, yaw=0.3, jaw=jaw))[1].expression.smile > 0.5) == smiles
+
+
+@pytest.mark.parametrize("rating", [0.0, 0.9])
+def test_narrow_eyes_laugh_in_a_grin_that_the_mesh_misses(film, monkeypatch, rating):
+    monkeypatch.setattr(grin, "rate_grin", lambda _: rating)
+    monkeypatch.setattr(Head, "parsed_shut", 0.6)
+    assert (film(NEAR)[1].expression.squint == 1) == bool(rating)
 
 
 def test_a_smooth_face_is_young_whatever_its_proportions(film, monkeypatch):

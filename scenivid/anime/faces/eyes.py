@@ -224,9 +224,11 @@ def _shape_lids(
     apex = _APEX * np.clip(character.traits.eye_apex, -_APEX_REACH, _APEX_REACH)
     x = np.array([apex + design.upper_x, (0, *design.lower_x, 0)])
     y = np.array([design.upper_y, (0, *design.lower_y, 0)])
-    y += expression.frown * _FROWN_DROP, -expression.smile * min(opened, 1) * _SMILE_LIFT
+    y[0] += expression.frown * _FROWN_DROP
+    y = lerp(y, (_SIDE_UPPER_Y, _SIDE_LOWER_Y), sideways)
+    y[1] -= expression.smile * min(opened, 1) * _SMILE_LIFT
+    y *= height
     bow = 1 - (2 * x) ** 2
-    y = height * lerp(y, (_SIDE_UPPER_Y, _SIDE_LOWER_Y), sideways)
     corners, sag = np.transpose([_LOWERED_UPPER, _LOWERED_LOWER])[..., None]
     y = lerp(y, corners + sag * bow, _LOWERED_SHARE * lowered)
     corners, sag = lerp(_RESTING, _LAUGHING, ramp(expression.smile, *_LAUGH) if expression.parted else 0)

@@ -127,6 +127,8 @@ class SkinMatte:
     key: Array
     """The same out to the silhouette. It is 0 while the shadows are designed."""
     jaw: Jaw
+    mouth: Array
+    """As `Label.MOUTH`."""
     ears: tuple[Ear, ...] = ()
     """Empty until they are measured."""
     facial_hair: FacialHair | None = None
@@ -282,6 +284,7 @@ def _classify(
         light=light - paint,
         key=key,
         jaw=jaw,
+        mouth=labels[Label.MOUTH].copy(),
     )
 
 

@@ -5,17 +5,18 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.anime.faces.cel import Cel, between
+from scenivid.anime.faces.cel import Cel, between, edge_distance
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.palette import FacePalette
+from scenivid.anime.faces.zones import BORDER
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp, profile
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
-from scenivid.perception.faces.visibility import growth_of, opacity_of
+from scenivid.perception.faces.visibility import erasure_of, growth_of, opacity_of
 
 # Shape.
 _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
@@ -62,6 +63,17 @@ _UPPER_TEETH = 0.1  # their height
 _BARED = 0.28  # the `Face.gap` of the broadest grin; it grows with the square of the smile
 _JAWS_CLOSED = (0.06, 0.0)  # a ramp of the gap that the smile doesn't explain
 
+# The grin of a profile. Its size follows the standard deviations of the parser's mouth.
+_PARSED = (0.4, 0.8)  # a ramp of the peak of `SkinMatte.mouth` to its opacity
+_LIPS_GAIN = 3.0  # a factor of that plane, so that its edge lies around the lips
+_PARSED_SIZE = (1.8, 3.5)  # half of its width, and its height with the lips
+_PARSED_LIPS = 0.2
+_PARSED_GAP = (0.13, 0.22)  # the range of what is left between them
+_GRIN_X = np.linspace(-1, 1, 9)
+_GRIN_Y = np.array([-0.35 - 0.3 * _GRIN_X**2, 0.65 - 1.3 * _GRIN_X**2])  # its edges, in gaps
+_FAR_CORNER = 0.7  # how far its middle moves forwards in full profile, in half widths
+_SIDE_VIEW = (0.6, 0.95)  # a ramp of the yaw to that
+
 
 def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
     """The lips in the person's colour, and a line or an opening between them."""
@@ -94,6 +106,32 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
         for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
             path = curve(corner + _POUT_LINE * (outwards, 1))
             cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))
+
+
+def draw_profile_grin(cel: Cel, character: Character, palette: FacePalette) -> None:
+    """Teeth in place of the traced lips of a drawn profile. The silhouette cuts off their far half."""
+    matte, visibility = character.matte, character.visibility
+    opacity = character.expression.grin.shown.level * (
+        erasure_of(visibility.drawn) - erasure_of(visibility.form)
+    )
+    if opacity <= 0:
+        return
+    centre, spread = matte.grid.measure_blob(matte.mouth**2, np.zeros(2))
+    width, height = spread * _PARSED_SIZE
+    gap = np.clip(height - _PARSED_LIPS, *_PARSED_GAP)
+    yaw = character.eyes.yaw
+    ahead = _FAR_CORNER * width * ramp(abs(yaw), *_SIDE_VIEW)
+    x = np.sign(yaw) * ahead + (width + ahead) * _GRIN_X
+    top, bottom = (curve(centre + np.column_stack([x, gap * y])) for y in _GRIN_Y)
+    grid = cel.through(matte.grid.view.matrix)
+    border = BORDER * matte.grid.unit  # the style's outline lies there
+    lips = grid.region(np.minimum(edge_distance(_LIPS_GAIN * matte.mouth), matte.visible_edge - border))
+    inside = cel.behind(grid.region_stencil(matte.visible_edge - border / 2))
+    with inside.group(opacity * ramp(matte.mouth.max(), *_PARSED)):
+        inside.paint(lips, palette.skin)
+        inside.fill(between(top, bottom), palette.white)
+        for edge in top, bottom:
+            inside.line(edge, [_PLAIN_WIDTH] * 2, palette.line)
 
 
 def _mix_lips(character: Character, palette: FacePalette, dark: float, full: float) -> tuple[Array, float]:

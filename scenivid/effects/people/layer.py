@@ -18,7 +18,7 @@ from scenivid.anime.faces.glasses import draw_glasses
 from scenivid.anime.faces.hair import draw_hair_shine
 from scenivid.anime.faces.hands import keep_hands
 from scenivid.anime.faces.jaw import taper_jaw
-from scenivid.anime.faces.mouth import draw_mouth
+from scenivid.anime.faces.mouth import draw_mouth, draw_profile_grin
 from scenivid.anime.faces.palette import FacePalette, filter_skin, measure_skin, mix_palette
 from scenivid.anime.faces.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
@@ -164,6 +164,7 @@ class Faces:
         uncovered = cel.behind(grid.region_stencil(matte.visible_edge))
         with cel.protect(shape_overhang(cel, face, character)):
             draw_mouth(uncovered, face, character, palette, self._strength)
+        draw_profile_grin(cel, character, palette)
         draw_eyes(uncovered, face, character, palette, self._strength)
         draw_glasses(cel, face, character, palette)
 

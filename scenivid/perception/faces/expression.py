@@ -11,10 +11,9 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.accessory_model import rate_grin
 from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.grin import Grin, follow_grin
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.people_parser import FACE, GLASSES
@@ -45,14 +44,8 @@ _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at 
 # A smile that the mesh underrates.
 _SMILE_YAW = (0.2, 0.8)  # over this yaw, the `Face.smile` of the same smile falls from 0.8 to 0.36
 _PROFILE_GAIN = 2.2  # restores it
-_SURE_UNIT_PX = 60  # the mesh follows the lips of a larger face
-_SURE_YAW = 0.5  # unless that is turned further than this
-_SURE_GRIN = 0.14  # the `Face.gap` from which it has found the teeth by itself
-_GRINNING = (0.3, 0.6)  # the `Grin.evidence` at which a grin is given up, and taken up
-_GRIN_RATE = 0.5  # the weight of a new result in that, so that no single frame switches
-_GRIN_SPACING_S = 0.1  # between two results while there is no sign of a grin
-_GRIN_FADE_S = 0.1
 _GRIN_SMILE = 0.8  # the least `Expression.smile` of a grin
+_SPEECH_SMILE = 0.55  # the share of a smile that is left where a grin is denied
 
 # The brows.
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
@@ -78,6 +71,7 @@ _LONGEST_BLINK_S = 0.3  # many a look downwards begins with a blink
 _REOPENS = 0.05  # added to both for a shut eye
 _PARSED_SHUT = 0.85  # the probability at which the parser shuts an eye; a narrow one must stay open
 _PARSED_OPEN = 0.55  # and that at which it opens it again
+_PARSED_LAUGH = 0.3  # subtracted from both in a grin
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _WAS_OPEN = 0.6  # a drawn opening
@@ -108,17 +102,6 @@ _LAUGH_ENDS = 0.45
 _LOOKS_DOWN = 0.5  # the lowering from which a laugh leaves the eyes open
 
 _SLACK = 0.12  # a change of any amount in 0..1 that is only noise
-
-
-@dataclass(frozen=True)
-class Grin:
-    """A smile with teeth, read from the image. Even a confident mesh closes blurred or turned lips."""
-
-    shown: Fader = Fader()
-    evidence: float = 0.0
-    """The filtered result of `rate_grin`."""
-    unchecked_s: float = _GRIN_SPACING_S
-    """The time since the last of those."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -153,10 +136,18 @@ AT_REST = Expression(np.ones(2), np.zeros(2), parted=False, teeth=0, smile=0, po
 
 def without_lids(before: Expression, parsed: ParsedEyes, roll: float, step: float) -> Expression:
     """The expression of a face without a mesh, which is tilted by `roll`. Its gaze moves by `step`."""
-    is_shut = parsed.shut > (_PARSED_OPEN if before.eyes.max() <= SHUT else _PARSED_SHUT)
+    is_shut = _is_parsed_shut(parsed.shut, before.eyes.max() <= SHUT, before.grin)
     eyes = np.zeros(2) if is_shut else lerp(np.maximum(before.eyes, _DRAWN_OPENINGS[1]), 1, step)
     gaze = 0, LOWERED_GAZE * _guess_lowering(parsed.shut, roll, parsed.places.yaw)
-    return replace(before, eyes=eyes, gaze=lerp(before.gaze, gaze, step), squint=(1 - step) * before.squint)
+    squint = float(lerp(before.squint, _NARROWEST_SQUINT * before.grin.shown.level, step))
+    return replace(before, eyes=eyes, gaze=lerp(before.gaze, gaze, step), squint=squint)
+
+
+def without_lips(before: Expression, head: Head, yaw: float, elapsed_s: float, step: float) -> Expression:
+    """The expression of a drawn profile, whose only smile is a grin. A `step` of 1 forgets the past."""
+    grin = follow_grin(head, before.grin if step < 1 else None, None, yaw, elapsed_s)
+    smile = float(lerp(before.smile, _GRIN_SMILE * grin.shown.level, step))
+    return replace(before, parted=bool(grin.shown.level), smile=smile, grin=grin)
 
 
 def measure_expression(
@@ -170,11 +161,11 @@ def measure_expression(
     face = head.face
     teeth, dark = _mouth_contents(head)
     gap = face.gap * max(ramp(teeth + dark, *_NOT_LIPS), ramp(face.gap, *_SURE_GAP))
-    grin = _follow_grin(head, before.grin if before else None, elapsed_s)
+    smile = min(face.smile * float(lerp(1, _PROFILE_GAIN, ramp(abs(face.yaw), *_SMILE_YAW))), 1)
+    grin = follow_grin(head, before.grin if before else None, smile, face.yaw, elapsed_s)
     parted = bool(grin.shown.level) or gap > (_CLOSED if before and before.parted else _PARTED)
     teeth = max(teeth, grin.shown.level)
-    gain = float(lerp(1, _PROFILE_GAIN, ramp(abs(face.yaw), *_SMILE_YAW)))
-    smile = max(min(gain * face.smile, 1), _GRIN_SMILE * grin.shown.level)
+    smile = max(smile * float(lerp(1, _SPEECH_SMILE, grin.denied)), _GRIN_SMILE * grin.shown.level)
     pout = ramp(face.mouth_width - face.lip_thickness + face.gap, *_POUT) * (1 - grin.shown.level)
     lowered = ramp(traits.brow_height - face.brow_height, *_LOWERED) * ramp(face.brow_height, *_LOW_BROWS)
     frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - smile) * (1 - traits.age)
@@ -196,24 +187,14 @@ def measure_expression(
     reopens = is_lasting and before is not None and before.eyes.max() <= SHUT < eyes.max()
     gaze = _gaze(face, eyes, lowering, None if reopens else before, has_lids)
     smile, pout, frown, surprise = amounts.tolist()
-    squint = _squint(head, parted, lowering, before, has_lids)
+    squint = _squint(head, grin, parted, lowering, before, has_lids)
     if has_lids and before and _is_closing(face, before) and eyes.max() * (1 - squint) <= SHUT:
         eyes, squint = np.full(2, _DRAWN_OPENINGS[0]), before.squint
     return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint, narrow_s, grin)
 
 
-def _follow_grin(head: Head, before: Grin | None, elapsed_s: float) -> Grin:
-    """The model runs only where the mesh is unreliable, and until a grin that it has found ends."""
-    face = head.face
-    last = before or Grin()
-    evidence = last.evidence
-    unchecked_s = last.unchecked_s + elapsed_s
-    is_reliable = face.gap > _SURE_GRIN or (face.unit > _SURE_UNIT_PX and abs(face.yaw) < _SURE_YAW)
-    if evidence > _GRINNING[0] or (not is_reliable and unchecked_s >= _GRIN_SPACING_S):
-        evidence = float(lerp(evidence, rate_grin(head), _GRIN_RATE if before else 1))
-        unchecked_s = 0.0
-    step = elapsed_s / _GRIN_FADE_S if before else 1.0
-    return Grin(last.shown.follow(ramp(evidence, *_GRINNING), step), evidence, unchecked_s)
+def _is_parsed_shut(probability: float, was_shut: bool, grin: Grin) -> bool:
+    return bool(probability > (_PARSED_OPEN if was_shut else _PARSED_SHUT) - _PARSED_LAUGH * grin.shown.on)
 
 
 def _is_closing(face: Face, before: Expression) -> bool:
@@ -262,11 +243,15 @@ def _looks_down(expression: Expression | None) -> float:
     return ramp(expression.gaze[1] / LOWERED_GAZE, *_GAZE_DOWN) if expression else 0.0
 
 
-def _squint(head: Head, parted: bool, lowering: float, before: Expression | None, has_lids: bool) -> float:
+def _squint(
+    head: Head, grin: Grin, parted: bool, lowering: float, before: Expression | None, has_lids: bool
+) -> float:
     """The rough mesh leaves smiling eyes wide open, so the smile alone narrows those."""
     face = head.face
     opening = face.openings.max()
     was_shut = before is not None and before.squint == 1
+    if grin.shown.on and _is_parsed_shut(head.parsed_shut, was_shut, grin):
+        return 1.0
     if was_shut:
         is_laughing = face.smile > _LAUGH_ENDS and lowering < 1
     else:

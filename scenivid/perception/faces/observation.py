@@ -9,7 +9,13 @@ import numpy as np
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.dissolving import Remainder, measure_remainder
-from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
+from scenivid.perception.faces.expression import (
+    AT_REST,
+    Expression,
+    measure_expression,
+    without_lids,
+    without_lips,
+)
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
 from scenivid.perception.faces.eye_votes import add_votes, carry_votes, vote_for
 from scenivid.perception.faces.head import Head, parser_view, regrid
@@ -78,11 +84,12 @@ def observe(
         seen = replace(seen, headwear=update_headwear(remembered, head, track.slip))
     is_leaving = seen.visibility.skin.on and track.is_dormant
     if is_leaving or not (track.is_unchanged and seen.visibility.is_settled):
-        seen = _locate_features(seen, head, step)
+        seen = _locate_features(seen, head, elapsed_s, step)
     elif seen.visibility.mesh.on:
         seen = replace(seen, eyes=EyePlaces.on_mesh(track.face))
     seen = replace(_follow_dissolve(seen, elapsed_s, step), replaced=replaced)
-    is_current = seen.traits and track.is_unchanged and not (seen.replaced or seen.expression.may_be_blink)
+    is_changing = seen.replaced or seen.expression.may_be_blink or not seen.expression.grin.shown.is_settled
+    is_current = seen.traits and track.is_unchanged and not is_changing
     if is_current or not seen.visibility.mesh.on:
         return seen
     if seen.traits and seen.replaced:
@@ -131,7 +138,7 @@ def _follow_dissolve(seen: Observation, elapsed_s: float, step: float) -> Observ
     return replace(seen, remainder=remainder)
 
 
-def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
+def _locate_features(seen: Observation, head: Head, elapsed_s: float, step: float) -> Observation:
     """Decide what can be drawn, and move the eyes to the mesh's or the parser's without a jump."""
     track = seen.track
     is_new = np.array([not eye.level for eye in seen.visibility.eyes])
@@ -143,6 +150,9 @@ def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
     eyes = last.take(target, is_new) if last else target
     if parsed is None:
         return replace(seen, visibility=visibility, eyes=eyes.approach(target, visibility.mesh.level))
+    if visibility.drawn.on and not visibility.form.on:
+        expression = without_lips(seen.expression, head, eyes.yaw, elapsed_s, step if last else 1.0)
+        seen = replace(seen, expression=expression)
     shows = np.array([eye.on for eye in visibility.eyes]) & (parsed.ratings > 0)
     if not shows.any():
         return replace(seen, visibility=visibility, eyes=eyes)
