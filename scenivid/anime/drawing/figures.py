@@ -76,8 +76,9 @@ _FUR_RIM = 5
 """Side of the square, in the matte's pixels, by which an animal's cel may exceed its matte."""
 _SURE = (0.5, 0.95)
 """The cel's share over which the key light begins. Fast motion smears less than that over the background."""
-_BLACK = (0.2, 0.4)
-"""Brightness over which the key light begins, so that black clothes and pupils stay black."""
+_BLACK = (0.19, 0.45)
+"""Brightness over which the key light begins, so that black clothes and pupils stay black. A steeper onset
+would amplify each change of the light on dark clothes."""
 _COLOURFUL = 0.9
 """Brightness of a unit of chroma. Deep blue isn't black, and bright red has no room for more light."""
 _SKIN_TOE = 0.3
@@ -185,7 +186,7 @@ class FigureCurve:
 
     def find_lit(self, luma: Field) -> Field:
         """The strength of the key light on a pixel of this luma."""
-        return self.key * smoothstep(luma + self.colour + self.shaded + self.toe, *_BLACK)
+        return self.key * ramp(luma + self.colour + self.shaded + self.toe, *_BLACK)
 
     def find_shade(self, luma: Field) -> Field:
         """1 where a pixel of this luma is the shade of white cloth."""

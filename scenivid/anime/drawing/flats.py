@@ -8,6 +8,7 @@ keeps its own colour, so a gap in a line can't erase an object.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from scenivid.anime.drawing.colours import HUE_FLARE, Drawing, Hue, Reduced, to_lightness, to_luma
 from scenivid.anime.drawing.exposure import Light
@@ -16,8 +17,9 @@ from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.lighting import relight
 from scenivid.anime.drawing.objects import ObjectPaint, paint_object
 from scenivid.anime.drawing.paints import Paints, Tone, repaint
+from scenivid.anime.drawing.shadows import NEAR_WHITE
 from scenivid.anime.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, coarse_blur, split
+from scenivid.imaging.fields import Field, coarse_blur, dilate, shrink, split
 from scenivid.imaging.pointwise import (
     clip,
     falloff,
@@ -43,10 +45,11 @@ _TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.7, hair=1.1)
 _BRIGHTER = (0.6, 1.3)
 _DARKER = (-0.9, -1.7)
 """Distance from its tone over which a pixel becomes a highlight or another object."""
-_OTHER_HUE = ByLayer(plain=0.026, background=0.022, cel=0.055, skin=0.06, hair=0.11)
+_OTHER_HUE = ByLayer(plain=0.026, background=0.035, cel=0.055, skin=0.06, hair=0.11)
 """Distance from the surface's hue at which flattening is halved."""
-_PLAIN_HUE = 0.9
-"""The least flatness of the hue of clothes and fur. Pale ones keep their shading, but not its mottling."""
+_PLAIN_HUE = ByLayer(plain=0.0, background=0.72, cel=0.9, skin=0.0, hair=0.0)
+"""The least flatness of the hue. A surface that keeps its shading still loses its mottling, which `relight`
+would amplify."""
 _STEP_WIDTH = 0.7
 """Width of a shadow's edge, in half-resolution pixels."""
 _FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.006)
@@ -57,6 +60,13 @@ _SLOPE_WINDOW = 3.0
 """Sigma over which the slope is averaged for that, in half-resolution pixels."""
 _REACH = 3.0
 """Limit of the distance from an edge, in its widths. Larger values would shift the edge when resized."""
+_FULL_SHADOW = 0.2
+"""How far the shade must exceed a shadow's start somewhere nearby for that shadow to get its full depth."""
+_FULL_ON_WHITE = 0.07
+"""The same on white fur and cloth, whose folds are all faint."""
+_PEAK_SIDE = 7
+_PEAK_SIGMA = 1.5
+"""The square in which that peak is found, and its blur, in quarter-resolution pixels."""
 
 
 def fill(
@@ -73,6 +83,8 @@ def fill(
     layers = Layers.of(surfaces.mattes)
     slope = squared_slope(surfaces.shadow)
     edges, tolerance = _shadow_edges(surfaces, slope, coarse_blur(slope, _SLOPE_WINDOW), layers)
+    if layers.present:
+        surfaces = replace(surfaces, depth=_fade_faint_shadows(surfaces, layers))
     luma = _flatten_luma(
         drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
     )
@@ -84,6 +96,18 @@ def fill(
         tone = paint_object(luma, tone, image, surfaces, paint, amount)
     before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
     return tone.luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, tone.hue, before, tone.luma)
+
+
+def _fade_faint_shadows(surfaces: Surfaces, layers: Layers) -> Field:
+    """The depth of the shadows. One that barely begins is faint, or it would come and go as a dark blotch."""
+    peak = coarse_blur(clip(dilate(shrink(surfaces.shadow), _PEAK_SIDE)), _PEAK_SIGMA)
+    return _limit_depth(surfaces.depth, surfaces.lit, peak, layers)
+
+
+@pointwise
+def _limit_depth(depth: Field, lit: Field, peak: Field, layers: Layers) -> Field:
+    full = lerp(_FULL_SHADOW, _FULL_ON_WHITE, layers.cel * ramp(lit, *NEAR_WHITE))
+    return depth * lerp(clip(peak / full), 1, layers.skin + layers.hair)
 
 
 @pointwise
@@ -126,9 +150,10 @@ def _flatten_hue(
     """The flat hue, and the lightness that the first shadow takes away."""
     paint = surfaces.hue
     flatness = amount * surfaces.flatness
-    distance = square(paint.blue - own.blue) + square(paint.red - own.red)
-    plain = amount * _PLAIN_HUE * (layers.cel - layers.skin - layers.hair)
-    weight = maximum(flatness, plain) * falloff(distance / square(_OTHER_HUE.at(layers)))
+    distance = (square(paint.blue - own.blue) + square(paint.red - own.red)) / square(_OTHER_HUE.at(layers))
+    # A steep transition amplifies the hues within it. What then gains much saturation gets a gentle one.
+    is_same = lerp(falloff(distance), 1 / (1 + distance), layers.present - layers.skin - layers.hair)
+    weight = maximum(flatness, amount * _PLAIN_HUE.at(layers)) * is_same
     flat = Hue(lerp(own.blue, paint.blue, weight), lerp(own.red, paint.red, weight))
     return flat, flatness * surfaces.depth * clip(edge + 0.5)
 

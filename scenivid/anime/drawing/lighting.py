@@ -128,6 +128,14 @@ _GREENISH = (0.1, 0.6)
 """Cosine of the angle to green over which `_GREEN_LIMIT` begins."""
 _GREY_CEL = (0.15, 0.075)
 """Chroma, as |Cb| + |Cr| without that cast, over which a cel becomes grey."""
+_JUDGED_LUMA = 0.35
+_JUDGED_FLARE = 0.08
+"""A darker cel is judged by the chroma that it would have at this luma, so navy stays navy in the shade.
+The flare is added to both lumas, so that noise in black is no colour."""
+_NAVY = (0.65, 0.4)
+_NAVY_SATURATION = 0.3
+"""Luma over which a blue cel becomes navy, and the share of `_SATURATION` that it then gets. The colour grade
+has saturated it already, and both gains would turn it bright blue in a little more light."""
 _BLUISH = (0.015, 0.06)
 _PINKISH = (0.035, 0.0)
 _GRADED = (0.1, 0.3)
@@ -220,7 +228,9 @@ def _design(
     teal = ramp(hue.teal, *_TEAL)
     bluish = ramp(hue.blue, *_BLUISH) * ramp(hue.red, *_PINKISH)
     cast = lerp(1, _BLUE_CAST, bluish * ramp(luma, *_GRADED))
-    is_grey = smoothstep(cast * saturation * (luma + HUE_FLARE) + hue.teal, *_GREY_CEL)
+    exposure = maximum((_JUDGED_LUMA + _JUDGED_FLARE) / (clip(luma) + _JUDGED_FLARE), 1)
+    chroma = exposure * saturation * (luma + HUE_FLARE)
+    is_grey = smoothstep(cast * chroma + hue.teal, *_GREY_CEL)
     grey_cel = (layers.cel - layers.skin - layers.hair) * is_grey
     shadow_tint = shadow * lerp(1, _ON_GREY, grey_cel * (1 - ramp(paint, *_WHITE_PAINT)))
     foliage = ramp(hue.blue, *_YELLOWISH)
@@ -242,6 +252,7 @@ def _design(
         (_COMPLEXION, layers.skin * greyness * ramp(hue.red, *_REDDISH) * (1 - ramp(luma, *_DARK))),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION.at(layers), warmth)
+    clearer = clearer * lerp(1, _NAVY_SATURATION, layers.cel * bluish * ramp(luma, *_NAVY))
     is_neutral = maximum(greyness, layers.cel * ramp(luma, *_PALE))
     clearer = clearer * lerp(1, _GREY_SATURATION.at(layers), is_neutral) * falloff(saturation / _VIVID)
     clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (

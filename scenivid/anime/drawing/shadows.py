@@ -20,7 +20,7 @@ _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
 """A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
 _START_ON_WHITE = 0.55
-_NEAR_WHITE = (0.3, 0.8)
+NEAR_WHITE = (0.3, 0.8)
 """The factor on the start for white fur and cloth, whose folds are faint, and the same lightness for it."""
 _MOTTLED = (0.025, 0.05)
 _START_ON_MOTTLED = 1.6
@@ -83,7 +83,7 @@ def cast_shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Lay
     on_white = lerp(
         _START_ON_WHITE, _START_ON_MOTTLED, ramp(relief, *_MOTTLED) * (1 - ramp(ink, *_NEAR_LINE))
     )
-    start = start * lerp(1, on_white, (layers.cel - layers.skin) * ramp(lit, *_NEAR_WHITE))
+    start = start * lerp(1, on_white, (layers.cel - layers.skin) * ramp(lit, *NEAR_WHITE))
     return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
 
 

@@ -137,6 +137,38 @@ def test_faint_mottling_does_not_become_blotches_on_a_plain_shirt():
     assert drawn[..., 1:].std((0, 1)).max() < filmed[..., 1:].std((0, 1)).max()
 
 
+@pytest.mark.parametrize("colour", [(0.12, 0.24, 0.45), (0.1, 0.36, 0.22), (0.4, 0.4, 0.4)])
+def test_dark_clothes_follow_a_change_of_the_light_gently(colour):
+    colours = np.linspace(0.3, 1, 11)[:, None] * colour
+    drawn = [median(render((WHOLE, one)), WHOLE) for one in colours]
+    before, after = (np.linalg.norm(np.diff(lab, axis=0), axis=1) for lab in (to_lab(colours), drawn))
+    assert (after / before).max() < 2.5  # the figure is distant, so it gets the strongest key light
+
+
+def test_navy_stays_navy_in_the_shade():
+    navy = np.float32([0.2, 0.28, 0.48])
+    lit, shaded = (
+        chroma(median(render((WHOLE, one)), WHOLE)) / chroma(to_lab(one)) for one in (navy, navy / 2)
+    )
+    assert shaded > lit > 1
+
+
+def test_a_shadow_begins_faint_and_reaches_its_full_depth_gradually():
+    rows, columns = np.mgrid[-88:88, -40:40]
+    hollow = np.exp(-(rows**2 + columns**2) / 24**2)[..., None]
+    shirts = [np.float32([0.75, 0.2, 0.2]) * (1 - depth * hollow) for depth in np.linspace(0, 0.5, 16)]
+    centres = [render((WHOLE, shirt))[128, 100, 0] for shirt in shirts]
+    steps = -np.diff(centres)
+    assert steps.sum() > 5 and steps.max() < 0.25 * steps.sum()
+
+
+def test_the_mottling_of_a_coloured_wall_is_not_amplified():
+    cells = np.random.default_rng(0).normal(0, (0, 0.012, 0.012), (20, 30, 3)).astype(np.float32)
+    wall = cv2.cvtColor(cv2.resize(cells, SIZE[::-1]) + np.float32([0.55, 0.46, 0.56]), cv2.COLOR_YCrCb2RGB)
+    filmed, drawn = to_lab(wall)[..., 1:], render((np.s_[:], wall), has_matte=False)[..., 1:]
+    assert drawn.std((0, 1)).sum() < filmed.std((0, 1)).sum()
+
+
 def test_the_shade_of_a_white_dress_is_one_cool_tone():
     olive, brown = np.s_[40:128, 100:140], np.s_[128:216, 100:140]
     drawn = render((LEFT, 0.93), (olive, OLIVE_SHADE), (brown, (0.52, 0.48, 0.45)))
