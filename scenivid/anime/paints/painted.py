@@ -34,6 +34,8 @@ class PersonPaints:
     """From the latest view of the face."""
     swatches: Swatches
     """What is painted. It approaches `target`."""
+    unseen_s: float = 0.0
+    """As in `Person`."""
 
     @property
     def brightness(self) -> float:
@@ -43,7 +45,8 @@ class PersonPaints:
     def follow(self, person: Person) -> PersonPaints:
         """Take over what the tracker says about the next frame."""
         target = replace(self.target, presence=np.array([person.presence]))
-        return replace(self, place=person.place, views=(1 - person.doubt) * self.views, target=target)
+        views = (1 - person.doubt) * self.views
+        return replace(self, place=person.place, views=views, target=target, unseen_s=person.unseen_s)
 
     def relight(self, gain: float) -> PersonPaints:
         """Follow a change of the whole frame's brightness at once, as in a fade."""

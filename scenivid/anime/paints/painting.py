@@ -20,7 +20,7 @@ from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.handover import Handover, approach_share
+from scenivid.motion.handover import Handover
 from scenivid.perception.faces.colours import TONES, Hair, PersonColours, skin_colour
 from scenivid.perception.faces.traits import is_clear_view
 from scenivid.perception.matte import Matte
@@ -38,8 +38,6 @@ _LATER_SHARE = 0.015
 light, and a paint must not."""
 _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
-_MAP_S = 0.15
-"""Time constant with which a part of the frame passes from one person to another."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -144,11 +142,17 @@ class PaintMixer:
         }
         return self._add_at_once(persons, cast, frame)
 
-    def _add_at_once(self, persons: dict[int, PersonPaints], cast: Cast, frame: SourceFrame) -> PaintState:
+    def _add_at_once(
+        self,
+        persons: dict[int, PersonPaints],
+        cast: Cast,
+        frame: SourceFrame,
+        carried: PaintMap | None = None,
+    ) -> PaintState:
         """Give everybody who is new their full paints in this frame."""
         for number, one in self._measure(persons, cast, frame, only_new=True).items():
             persons[number] = replace(one, swatches=one.target)
-        return self._map_afresh(persons, frame, 0.0)
+        return self._map_afresh(persons, frame, 0.0, carried)
 
     def _advance(
         self,
@@ -166,7 +170,7 @@ class PaintMixer:
             if one.number in moved.persons
         }
         if any(one.is_successor for one in cast.people.persons):
-            return self._add_at_once(persons, cast, frame)
+            return self._add_at_once(persons, cast, frame, moved.map)
         waited_s = moved.waited_s + elapsed_s
         # A face can become another person's without a detected cut. If it isn't clear, a hand may cover it.
         recast = {
@@ -188,14 +192,17 @@ class PaintMixer:
         }
         if moved.map is None or not persons:
             return self._map_afresh(persons, frame, waited_s)
-        share = max(approach_share(elapsed_s, _MAP_S), handed_over, is_restyled)
-        paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
+        paint_map = moved.map.update(persons, frame.matte, motion, elapsed_s, max(handed_over, is_restyled))
         return PaintState(persons, waited_s, paint_map)
 
     def _map_afresh(
-        self, persons: Mapping[int, PersonPaints], frame: SourceFrame, waited_s: float
+        self,
+        persons: Mapping[int, PersonPaints],
+        frame: SourceFrame,
+        waited_s: float,
+        carried: PaintMap | None = None,
     ) -> PaintState:
-        paint_map = PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
+        paint_map = PaintMap.of(persons, frame.matte, frame.coarse, carried) if persons else None
         return PaintState(persons, waited_s, paint_map)
 
     def _measure(
