@@ -9,10 +9,14 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, sample_at
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.camera import Homography, fit_camera
 from scenivid.motion.entering import Margins, find_entered
 from scenivid.motion.sampler import displace
+
+_STRETCHED = (0.7, 0.3)
+"""A ramp of the area that a pixel had in the previous frame. A fast zoom stays above it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,6 +44,14 @@ class PlaneMotion:
         if earlier is None:
             return entered
         return np.asarray(entered + (1 - entered) * displace(earlier, self.flow_at(size)))
+
+    def find_uncovered(self, size: tuple[int, ...]) -> Plane:
+        """1 where a warp stretches an edge over what a moving thing has uncovered, at a height and width.
+
+        Unlike a comparison of colours, this also finds a wall that has the colour of the arm before it.
+        """
+        (u_y, u_x), (v_y, v_x) = map(np.gradient, self.flow_at(size))
+        return ramp(np.asarray((1 + u_x) * (1 + v_y) - u_y * v_x), *_STRETCHED)
 
     @cached_property
     def camera(self) -> Homography:

@@ -3,6 +3,7 @@
 The scene model's borders are too coarse to move a hairline. So it only overrules a class of the parser where
 it sees none of that class nearby. What the class loses goes to those that it does see there, except
 skin. It only doubts the parser's background, so that a map that trails behind a figure invents none.
+Only a tattoo becomes skin against a parser that is certain.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize_linear
 from scenivid.perception import people_parser as parser
 from scenivid.perception.scene_model import PARSER_CLASSES, SKY_MAPS, SceneClass, SceneModel, network_size
+from scenivid.perception.tattoos import rate_tattooed
 from scenivid.pixels import Clip, StoredClip
 
 _STEP = 2
@@ -27,7 +29,7 @@ _STEP = 2
 _REACH = 2
 """The pixels around a class where it is allowed too."""
 _HOLE = 8
-"""Half the width of the largest hole that the model may wrongly leave in a wide, plain garment."""
+"""Half the width of the largest hole that the model may wrongly leave in a plain garment or at a tattoo."""
 _ALLOWED = (0.15, 0.5)
 """A ramp of its probability."""
 _NO_SKIN = (0.4, 0.7)
@@ -42,6 +44,12 @@ _LEAD = (-0.2, 0.3)
 """The same for the lead of clothes over skin. Doubtful skin is better left unpainted."""
 _MOST_DOUBT = 0.92
 """The share of its odds that a doubted class loses."""
+_SURE_SKIN = (0.5, 0.8)
+"""The probability of skin over which it replaces doubtful clothes. Below that, they may be a wall."""
+_INKED_SKIN = (0.25, 0.55)
+"""The same for a tattoo, which makes the scene model less sure too."""
+_MISTAKEN = [parser.CLOTHES, parser.ANIMAL]
+"""What the parser takes tattoos for. Its held things are left out, since brass keys look like ink."""
 _PRESENT = 0.5
 _SMALL_FIGURE = (0.035, 0.015)
 """The share of the frame over which a figure becomes too small for the scene model."""
@@ -106,8 +114,29 @@ class SceneMap:
         rivals = [parser.SKIN, parser.CLOTHES]
         dressed = in_charge * resize_linear(self._rate_dressed(), size)
         corrected[rivals] = _doubt(corrected[rivals], dressed)
-        corrected[rivals[::-1]] = _doubt(corrected[rivals[::-1]], denied[SceneClass.CLOTHES])
+        bare = denied[SceneClass.CLOTHES] * resize_linear(self._rate_skin(_SURE_SKIN), size)
+        corrected[rivals[::-1]] = _doubt(corrected[rivals[::-1]], bare)
         return _doubt(corrected, denied[SceneClass.BACKGROUND])
+
+    def restore_tattoos(self, parts: Plane, image: Plane) -> Plane:
+        """Give tattooed skin back to the parser's class of skin. `image` is RGB at the size of `parts`."""
+        closed = cv.morphologyEx(self._rate_skin(_INKED_SKIN), cv2.MORPH_CLOSE, square_kernel(_HOLE))
+        possible = resize_linear(closed, parts.shape[1:])
+        mistaken = parts[_MISTAKEN].sum(0)
+        missed = possible * mistaken
+        broad = cv.erode((missed > _PRESENT).view(np.uint8), square_kernel(_REACH), borderValue=0)
+        if not broad.any():  # a narrow strip is only the map's coarse border
+            return parts
+        bare = possible * (parts[parser.SKIN] + parts[parser.FACE])
+        tattoos = possible * cv.dilate(broad, square_kernel(_HOLE)) * rate_tattooed(image, missed, bare)
+        restored = parts.copy()
+        restored[_MISTAKEN] *= 1 - tattoos
+        restored[parser.SKIN] += tattoos * mistaken
+        return restored
+
+    def _rate_skin(self, probabilities: tuple[float, float]) -> Plane:
+        """A ramp of the probability of skin, where the map is trusted."""
+        return np.asarray(ramp(self.trust, *_TRUSTED) * ramp(self.classes[SceneClass.SKIN], *probabilities))
 
     def _rate_dressed(self) -> Plane:
         """1 where clothes are more likely than skin."""

@@ -114,6 +114,51 @@ def test_a_glove_that_only_the_scene_model_takes_for_a_hand_is_no_skin():
     assert shot.at("skin") == 0 and shot.at("people") == 1
 
 
+@pytest.mark.parametrize("tone", [1, 4, 8])
+@pytest.mark.parametrize(
+    ("ground", "ink", "parsed", "known", "skin"),
+    [
+        pytest.param(None, 0.3, CLOTHES, SKIN, 1, id="tattoo"),
+        pytest.param(None, 1.0, CLOTHES, SKIN, 0, id="tan glove"),
+        pytest.param((0.7, 0.7, 0.7), 0.3, CLOTHES, SKIN, 0, id="printed glove"),
+        pytest.param(None, 0.3, CLOTHES, CLOTHES, 0, id="printed sleeve"),
+        pytest.param(None, 0.3, HELD, SKIN, 0, id="saxophone"),
+    ],
+)
+def test_ink_on_skin_is_skin(tone, ground, ink, parsed, known, skin):
+    colour = np.array(ground or skin_colour(tone))
+    marks = [(np.s_[120:260, left : left + 6], ink * colour, parsed, known) for left in range(284, 420, 12)]
+    matte = Shot().film(*person(tone), (THING, colour, parsed, known), *marks).matte
+    assert matte.skin[70:120, 150:200] == pytest.approx(skin, abs=0.05)
+
+
+def test_a_tattoo_that_both_models_take_for_clothes_is_skin_if_skin_surrounds_it():
+    colour = skin_colour(6)
+    patch = np.s_[168:216, 324:372], colour, CLOTHES, CLOTHES
+    marks = [
+        (np.s_[168:216, left : left + 6], 0.3 * colour, CLOTHES, CLOTHES) for left in range(328, 372, 12)
+    ]
+    arm = THING, colour, SKIN, SKIN
+    assert Shot().film(*person(6), arm, patch, *marks).at("skin") > 0.95
+    assert Shot().film(*person(6), arm, patch).at("skin") == 0
+
+
+def test_a_brass_tube_on_a_shirt_between_two_hands_is_no_tattoo():
+    shirt = np.s_[120:260, 322:378], SHIRT, CLOTHES, CLOTHES
+    tubes = [(np.s_[120:260, left : left + 4], skin_colour(3), CLOTHES, CLOTHES) for left in (344, 352)]
+    assert (
+        Shot().film(*person(), (THING, skin_colour(3), SKIN, SKIN), shirt, *tubes).at("skin", (190, 346)) == 0
+    )
+
+
+def test_doubtful_clothes_become_no_skin_where_the_scene_model_doubts_that_too():
+    parts = np.zeros((parser.MOUTH + 1, 16, 16), np.float32)
+    parts[parser.SKIN], parts[parser.CLOTHES] = 0.3, 0.7
+    classes = np.zeros((len(SceneClass), 8, 8), np.float32)
+    classes[SKIN], classes[BACKGROUND], classes[HELD] = 0.5, 0.3, 0.2
+    assert SceneMap(classes, np.ones((8, 8), np.float32)).overrule(parts)[parser.SKIN].max() < 0.31
+
+
 def test_a_thing_that_nobody_holds_stays_in_the_background():
     assert Shot().film(*person(), (THING, SHIRT, BACKGROUND, HELD)).at("subjects") == 0
 
@@ -216,6 +261,23 @@ def test_a_hand_that_passes_a_sofa_is_skin_and_leaves_no_gap():
         shot.film(*person(), sofa(), (np.s_[170:210, left : left + 40], skin_colour(3), SKIN, SKIN))
         if left > 310:
             assert shot.at("skin", (190, left + 16)) > 0.5 and shot.at("skin", (190, left - 24)) < 0.5
+
+
+@pytest.mark.parametrize("tone", [2, 8])
+@pytest.mark.parametrize(("behind", "skin"), [(BACKGROUND, 0), (SKIN, 1)], ids=["wall", "chest"])
+def test_an_arm_leaves_no_trail_on_what_has_its_colour(tone, behind, skin):
+    def rise(bottom):
+        arm = np.s_[bottom - 48 : bottom, 280:420], skin_colour(tone), SKIN, SKIN
+        return (np.s_[:, 230:], skin_colour(tone), SKIN, behind), arm
+
+    shot = Shot().film(*person(tone), *rise(240))
+    for bottom in range(232, 176, -8):
+        flow = np.zeros((*SIZE, 2), np.float32)
+        flow[..., 1] = np.interp(np.arange(SIZE[0]) - bottom, (-64, -56, 0, 8), (0, 8, 8, 0))[:, None]
+        shot.film(*person(tone), *rise(bottom), motion=PlaneMotion(flow, STILL.confidence))
+    shot.film(*person(tone), *rise(bottom), frames=2)  # until the parser has run
+    assert shot.calls == [0] and shot.at("skin", (160, 350)) > 0.9
+    assert shot.at("skin", (208, 350)) == pytest.approx(skin, abs=0.1)
 
 
 def test_a_dissolve_ends_a_rejection():

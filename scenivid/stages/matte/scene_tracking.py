@@ -1,6 +1,7 @@
 """Carries the scene model's map along the optical flow, since that model is too slow for every frame.
 
 Where the flow fails, the map is refilled from nearby pixels of the same colour, and trusted a little less.
+A wall in the colour of the arm before it shows no such failure, but the flow stretches there.
 A new observation is averaged with what is still trusted, so that no decision pulses with the model's rhythm.
 The maps that the survey of the people has made are observations too, and cost nothing.
 """
@@ -12,8 +13,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.geometry import lerp
-from scenivid.imaging.planes import Plane
+from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.entering import Margins
 from scenivid.motion.frame_motion import PlaneMotion
@@ -21,6 +23,7 @@ from scenivid.motion.masks import find_mismatch, measure_gain, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.people_parser import BACKGROUND, SKIN
 from scenivid.perception.scene_map import SceneMap
+from scenivid.perception.scene_model import SceneClass
 
 SurveyedMaps = Sequence[tuple[float, Plane, Plane | None]]
 """As `Survey.scenes`."""
@@ -35,6 +38,10 @@ _LEAST_LOSS = 0.001
 and the share of the frame by which that must be exceeded."""
 _REFILLED_TRUST = 0.9
 """The share of its trust that a refilled pixel keeps."""
+_TRAIL = 0.8
+"""The share of the skin's probability that an uncovered pixel loses. It may show the other arm."""
+_BESIDE_LIMB = square_kernel(4)
+"""The area whose other classes get that share."""
 _HISTORY_WEIGHT = 0.4
 """Below one half, so that one certain observation corrects a mistake."""
 _LEAST_PROBABILITY = 0.01
@@ -92,10 +99,23 @@ class SceneTrack:
             nearby[-4] *= _REFILLED_TRUST * (1 - find_mismatch(image, nearby[-3:]))
             planes = lerp(planes, nearby, mismatch)
         trust = planes[-4] * (1 - resize(motion.entered, size)) * np.float32(1 - replaced)
-        return replace(self, map=SceneMap(planes[:-4], trust), image=image, time_s=time_s)
+        classes = _drop_trails(planes[:-4], motion.find_uncovered(size))
+        return replace(self, map=SceneMap(classes, trust), image=image, time_s=time_s)
 
     def update(self, seen: SceneMap) -> SceneTrack:
         """Add the observation of this frame. In a geometric mean, doubt doesn't overturn certainty."""
         new, old = (np.log(one.classes + np.float32(_LEAST_PROBABILITY)) for one in (seen, self.map))
         odds = np.exp(lerp(new, old, _HISTORY_WEIGHT * self.map.trust))
         return replace(self, map=replace(seen, classes=odds / odds.sum(0)), observed_s=self.time_s)
+
+
+def _drop_trails(classes: Plane, uncovered: Plane) -> Plane:
+    """Give what a limb has uncovered to the other classes nearby. Before a face or a chest, it stays skin."""
+    if not uncovered.any():
+        return classes
+    nearby = np.array([cv.dilate(one, _BESIDE_LIMB) for one in classes])
+    nearby[SceneClass.BACKGROUND] += nearby[SceneClass.THING]  # a thing would become a cel
+    nearby[[SceneClass.SKIN, SceneClass.THING]] = 0
+    gained = _TRAIL * uncovered * classes[SceneClass.SKIN] * nearby / np.maximum(nearby.sum(0), 1)
+    gained[SceneClass.SKIN] = -gained.sum(0)
+    return np.asarray(classes + gained)

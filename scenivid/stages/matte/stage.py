@@ -107,7 +107,7 @@ class EstimateMatte(Stage):
         seen, has_inset = None, False
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            seen = self._observe(source, None, with_mirror_image=True)
+            seen = self._observe(source, image, None, with_mirror_image=True)
             track = start(image, seen.planes, self._holds)
             self._state = replace(track, faces=seen.faces if self._marks_faces else None, scene=seen.scene)
         elif not (handover and handover.flash):
@@ -125,7 +125,7 @@ class EstimateMatte(Stage):
                 track = replace(track, scene=scene.update(recalled) if recalled else scene)
                 renews_scene = recalled is not None or scene.is_old(self._surveyed)
             if renews_scene or track.needs_observation(self._interval, self._is_painted):
-                seen = self._observe(source, track.scene)
+                seen = self._observe(source, image, track.scene)
                 faces = seen.faces if self._marks_faces else None
                 if faces is not None and track.faces is not None:
                     faces = lerp(track.faces, faces, _FACES_WEIGHT)
@@ -142,9 +142,13 @@ class EstimateMatte(Stage):
         return self._state.matte
 
     def _observe(
-        self, source: Clip | StoredClip, scene: SceneTrack | None, with_mirror_image: bool = False
+        self,
+        source: Clip | StoredClip,
+        image: Plane,
+        scene: SceneTrack | None,
+        with_mirror_image: bool = False,
     ) -> _Observation:
-        """Run the parser. `scene` has been carried to this frame."""
+        """Run the parser. `image` has the size of the matte, and `scene` has been carried to this frame."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
         classes = self._parser(rgb)
         faces = classes[people_parser.FACE].copy()
@@ -152,7 +156,7 @@ class EstimateMatte(Stage):
             classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
         scene = self._renew_scene(source, scene, classes)
         if scene:
-            classes = scene.map.overrule(classes)
+            classes = scene.map.restore_tattoos(scene.map.overrule(classes), image)
         return _Observation(matte_planes(classes), faces, scene)
 
     def _renew_scene(
