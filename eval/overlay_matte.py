@@ -68,9 +68,9 @@ LETTERING = (
 )
 
 
-def _find_matte(network: OverlayNetwork, rgb: np.ndarray) -> np.ndarray:
+def find_matte(network: OverlayNetwork, rgb: np.ndarray) -> np.ndarray:
     """The pixels that a shot of this one frame would mostly take from the source."""
-    probability = network(rgb.transpose(2, 0, 1) / np.float32(255))
+    probability = network(rgb.transpose(2, 0, 1) / np.float32(255)).overlays
     luma = np.asarray(cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY), np.uint8)
     overlays = track_overlays(None, luma, probability, None).overlays
     return np.zeros(luma.shape, bool) if overlays is None else overlays.opacity > 127
@@ -83,7 +83,7 @@ def _read_frames(path: Path, wanted: range | set[int]) -> Iterator[tuple[int, np
                 yield index, np.rot90(frame.to_ndarray(format="rgb24"), frame.rotation // 90)
 
 
-def _reduce(rgb: np.ndarray) -> np.ndarray:
+def reduce_frame(rgb: np.ndarray) -> np.ndarray:
     return cv2.resize(rgb, network_size(*rgb.shape[:2])[::-1], interpolation=cv2.INTER_AREA)
 
 
@@ -98,7 +98,7 @@ def _measure_lettering(network: OverlayNetwork, reels: Path, out: Path | None) -
     for video, group in groupby(LETTERING, lambda one: one.video):
         cases = list(group)
         for index, rgb in _read_frames(reels / f"{video}.mp4", {one.frame for one in cases}):
-            small = _find_matte(network, _reduce(rgb)).astype(np.float32)
+            small = find_matte(network, reduce_frame(rgb)).astype(np.float32)
             matte = cv2.resize(small, rgb.shape[1::-1]) >= 0.5
             _write(out, f"{video}-{index}", rgb, matte)
             for one in (one for one in cases if one.frame == index):
@@ -122,8 +122,8 @@ def _measure_renders(reels: Path, renders: Path) -> None:
 def _measure_clean(network: OverlayNetwork, folder: Path, out: Path | None) -> None:
     shares: list[float] = []
     for path in sorted(folder.glob("*.mp4")):
-        frames = [_reduce(rgb) for _, rgb in _read_frames(path, range(0, 2**31, _FRAME_STEP))]
-        mattes = [_find_matte(network, rgb) for rgb in frames]
+        frames = [reduce_frame(rgb) for _, rgb in _read_frames(path, range(0, 2**31, _FRAME_STEP))]
+        mattes = [find_matte(network, rgb) for rgb in frames]
         areas = [one.mean() for one in mattes]
         shares += areas
         if any(areas):

@@ -111,8 +111,9 @@ class Plan:
 
     @property
     def overlays(self) -> bool:
-        """Whether each frame gets a matte of its captions and logos."""
-        return self.keeps_captions or self.effects.sky is not None or self.schedule.kind == "inbetweens"
+        """Whether each frame gets a matte of its captions and logos. Cels need their network for print."""
+        is_needed = self.keeps_captions or self.effects.sky is not None or self.layered
+        return is_needed or self.schedule.kind == "inbetweens"
 
     @property
     def layered(self) -> bool:

@@ -17,7 +17,7 @@ from scenivid.motion.estimators import FlowEstimator
 from scenivid.perception import overlays, people_parser
 from scenivid.perception.scene_loader import open_cuda_scene_model, open_scene_model
 from scenivid.perception.scene_model import SceneModel
-from scenivid.stages.analyse.content import ContentReader
+from scenivid.stages.analyse.content import ContentReader, TileSearch
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
@@ -35,6 +35,7 @@ from scenivid.stages.objects import MaskInbetweens, MaskObjects, PlaceObjects, T
 from scenivid.stages.overlays.copying import Grade
 from scenivid.stages.overlays.faces import search_tiles
 from scenivid.stages.overlays.late import KeepLateCaptions
+from scenivid.stages.overlays.prints import FollowPrint
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
 from scenivid.stages.pipeline import Stage, check_order
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
@@ -73,6 +74,8 @@ def list_stages(
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
     if things and plan.layered:
         stages.append(PlaceObjects(backend, things))
+    if plan.layered:
+        stages.append(FollowPrint(_face_finder(request, persons), plan.keeps_captions))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
@@ -271,10 +274,12 @@ def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel
 def _content_reader(request: Request, plan: Plan, persons: FollowPersons | None) -> ContentReader:
     is_on_cuda = _is_on_cuda(request, plan)
     network = overlays.cuda_overlay_network(request.device) if is_on_cuda else host_overlays(request, plan)
-    if persons is None or not plan.keeps_captions:
-        return ContentReader(plan.format.size, network)
-    face_finder = partial(search_tiles, persons.tracker.models, request.pixel_aspect)
+    face_finder = _face_finder(request, persons) if plan.keeps_captions else None
     return ContentReader(plan.format.size, network, face_finder)
+
+
+def _face_finder(request: Request, persons: FollowPersons | None) -> TileSearch | None:
+    return partial(search_tiles, persons.tracker.models, request.pixel_aspect) if persons else None
 
 
 def _overlay_grade(request: Request) -> Grade | None:

@@ -55,6 +55,10 @@ class Matte:
     """The same as the parser saw them in this very frame, in any run. None if it didn't see the frame."""
     overlays: Plane | None = None
     """Captions and logos, which no measurement may count; below 0.5 if doubtful. None if none is known."""
+    observed_print: Plane | None = None
+    """`Lettering.printed`; None if the overlay network didn't see this frame."""
+    printed: Plane | None = None
+    """The steady matte of the print on cels, at that size, and 0 near drawn faces. None if there is none."""
     scene: SceneMap | None = None
     """What has corrected these masks. None without the scene model, and until a shot has a subject."""
     has_inset: bool = False

@@ -1,10 +1,11 @@
-"""Finds burnt-in captions, emoji and logos in an image. weights/overlay_matte.md is the model card."""
+"""Finds burnt-in captions, emoji and logos, and filmed print. weights/overlay_matte.md is the model card."""
 
 from __future__ import annotations
 
 import math
 import threading
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,7 +18,7 @@ from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import cpu_settings, has_bf16, import_openvino
 from scenivid.perception import overlay_layers, segmenter
-from scenivid.perception.overlay_layers import LEVELS, find_overlays
+from scenivid.perception.overlay_layers import LEVELS, PRINT_STRIDE, find_overlays, find_print
 from scenivid.perception.segmenter import Graph, Image, read_weights, require_openvino
 from scenivid.perception.segmenter_network import SegmenterOperations
 
@@ -29,8 +30,19 @@ _LARGEST_AREA = 960 * 540
 """Pixels up to which a frame is examined at its own size."""
 _MID_GREY = 127.5
 
-OverlayNetwork = Callable[[Image], Image]
-"""From sRGB in 0..1, [3, h, w] of any size, to the probability that a pixel is part of an overlay, [h, w]."""
+
+@dataclass(frozen=True, eq=False)
+class Lettering:
+    """The network's probabilities for an image."""
+
+    overlays: Image
+    """That a pixel is part of an overlay, [h, w]."""
+    printed: Image
+    """That it lies in a line of text, filmed or not. This plane covers the image at an eighth of its size."""
+
+
+OverlayNetwork = Callable[[Image], Lettering]
+"""Takes sRGB in 0..1, [3, h, w] of any size."""
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:
@@ -60,9 +72,15 @@ def cuda_overlay_network(device: torch.device | str) -> OverlayNetwork:
     network = CudaNetwork(WEIGHTS, device)
 
     def layers(op: SegmenterOperations, pixels: torch.Tensor) -> Any:
-        return op.sigmoid(find_overlays(op, pixels / _MID_GREY - 1))
+        outputs = _predict(op, pixels / _MID_GREY - 1)
+        return op.concatenate([one.reshape(1, -1, *outputs[1].shape[2:]) for one in outputs])  # one download
 
-    return lambda rgb: _join_blocks(network.run(layers, _pad_and_quantize(rgb)), rgb)
+    def examine(rgb: Image) -> Lettering:
+        pixels = _pad_and_quantize(rgb)
+        planes = network.run(layers, pixels)
+        return _unpack(planes[:-1].reshape(4, pixels.shape[1] // 2, -1), planes[-1], rgb)
+
+    return examine
 
 
 class CompiledOverlayNetwork:
@@ -76,13 +94,14 @@ class CompiledOverlayNetwork:
         self._requests: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
 
-    def __call__(self, rgb: Image) -> Image:
+    def __call__(self, rgb: Image) -> Lettering:
         pixels = _pad_and_quantize(rgb)
         size = pixels.shape[1], pixels.shape[2]
         with self._lock:
             if size not in self._requests:
                 self._requests = {size: self._compile(size).create_infer_request()}
-            return _join_blocks(self._requests[size].infer([pixels[None]], share_outputs=True)[0][0], rgb)
+            outputs = self._requests[size].infer([pixels[None]], share_outputs=True)
+            return _unpack(outputs[0][0], outputs[1][0, 0], rgb)
 
     def _compile(self, size: tuple[int, int]) -> Any:
         def build() -> Any:
@@ -90,8 +109,7 @@ class CompiledOverlayNetwork:
             op, graph = openvino.opset13, Graph(self._arrays)
             pixels = op.parameter([1, 3, *size], np.uint8)
             scaled = op.convert(pixels, np.float32) / op.constant(np.float32(_MID_GREY))
-            blocks = graph.sigmoid(find_overlays(graph, graph.offset(scaled, -1)))
-            return openvino.Model([blocks], [pixels], "overlays")
+            return openvino.Model(_predict(graph, graph.offset(scaled, -1)), [pixels], "overlays")
 
         files = [
             self._weights,
@@ -99,6 +117,11 @@ class CompiledOverlayNetwork:
         ]
         settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
         return compile_cached(build, settings, files, size)
+
+
+def _predict(op: SegmenterOperations, image: Any) -> list[Any]:
+    blocks, features = find_overlays(op, image)
+    return [op.sigmoid(blocks), op.sigmoid(find_print(op, *features))]
 
 
 def _pad_and_quantize(rgb: Image) -> NDArray[np.uint8]:
@@ -109,11 +132,12 @@ def _pad_and_quantize(rgb: Image) -> NDArray[np.uint8]:
     return np.stack([cv2.copyMakeBorder(plane, *padding, cv2.BORDER_REPLICATE) for plane in planes])
 
 
-def _join_blocks(blocks: Image, rgb: Image) -> Image:
-    """Interleave the four planes of `find_overlays`, and remove the padding."""
+def _unpack(blocks: Image, printed: Image, rgb: Image) -> Lettering:
+    """Interleave the four planes of `find_overlays`, and remove the padding from both outputs."""
     _, h, w = rgb.shape
     joined = np.empty((h, w), np.float32)
     for (row, column), plane in zip(np.ndindex(2, 2), blocks, strict=True):
         pixels = joined[row::2, column::2]
         pixels[:] = plane[: pixels.shape[0], : pixels.shape[1]]
-    return joined
+    rows, columns = (max(round(side / PRINT_STRIDE), 1) for side in (h, w))
+    return Lettering(joined, printed[:rows, :columns].copy())

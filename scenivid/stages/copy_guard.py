@@ -2,6 +2,7 @@
 
 - Lettering, which consists of even areas and sharp edges, as letters, their boxes and flat logos do.
 - A picture within an overlay, such as an emoji, once it has been searched for faces as it looks now.
+- The fine detail of print on a cel, after the same search; see `stages.overlays.prints`.
 
 Everything that has shading counts as a picture. A bar that contains one is part of the frame.
 `stages.bars` copies the bars that `limit_bars` leaves. `stages.overlays.copying` copies the overlays, except

@@ -20,6 +20,8 @@ from scenivid.anime.drawing.history import (
     stabilize_pencil,
     update_newness,
 )
+from scenivid.anime.drawing.layers import Layers
+from scenivid.anime.drawing.lettering import restore_print
 from scenivid.anime.drawing.objects import ObjectPaint
 from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
 from scenivid.anime.drawing.surfaces import Surfaces
@@ -179,6 +181,7 @@ class _Fill(Stage):
     name: str = "fill"
     provides = "drawing"
     needs = ("stable surfaces",)
+    uses = ("print",)
 
     def __call__(self, part: Part) -> Part:
         if part.analysis is None:
@@ -194,6 +197,10 @@ class _Fill(Stage):
         drawing = draw(
             part.analysis, part.light, self.plan.options, size, alpha, part.paints, objects, outlined
         )
+        if (printed := self._upload([one.printed for one in part.mattes])) is not None:
+            source, layers = self.backend.source_luma(part), Layers.of(part.analysis.surfaces.mattes)
+            chroma = part.analysis.drawing.chroma
+            drawing = restore_print(drawing, chroma, source, printed, layers, self.plan.options.scale)
         drawn: Part = self.backend.with_drawing(replace(part, analysis=None, paints=None), drawing)
         return drawn
 

@@ -30,7 +30,7 @@ Product = (
     Literal["analysis", "step motion", "matte", "overlays", "headroom", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
     | Literal["result", "corrected", "composited", "gaps", "captions", "holds", "cutout"]
-    | Literal["objects", "object masks"]
+    | Literal["objects", "object masks", "print"]
 )
 """What a stage adds to a part."""
 

@@ -36,7 +36,7 @@ def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     used = {
         "the sky segmenter": sky,
         "the people parser": faces or only or layered,
-        "the overlay matte": values.get("captions") == "keep",
+        "the overlay matte": values.get("captions") == "keep" or layered,
         "the face models": faces,
     }
     return [name for name in used if used[name]]

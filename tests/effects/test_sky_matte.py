@@ -14,7 +14,7 @@ from scenivid.stages.overlays.tracking import track_overlays
 
 
 def overlays_of(rgb):
-    probability = overlay_network()(np.moveaxis(rgb, 2, 0))
+    probability = overlay_network()(np.moveaxis(rgb, 2, 0)).overlays
     return track_overlays(None, as_bytes(rgb[..., 1]), probability, None).overlays.opacity
 
 

@@ -1,16 +1,18 @@
 """A run records every model that it loads, and doesn't resume with others."""
 
 import hashlib
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 
 from scenivid.engine.build import Request, build
-from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.fingerprint import Fingerprint, file_digest
 from scenivid.engine.resume.journal import Journal, read_journal
+from scenivid.engine.resume.migration import migrate_journal
 from scenivid.engine.resume.model_files import identify_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.perception import overlays
 from scenivid.styles.interface import Stylizer
 from scenivid.weights import wheel
 
@@ -19,7 +21,7 @@ from scenivid.weights import wheel
     ("options", "names"),
     [
         ({}, set()),
-        ({"style": "ink", "layers": "on"}, {"people-parser"}),
+        ({"style": "ink", "layers": "on"}, {"overlay-matte", "people-parser"}),
         ({"sky": "day", "only": "people"}, {"sky-segmenter", "overlay-matte", "people-parser"}),
     ],
 )
@@ -28,6 +30,14 @@ def test_a_chain_names_its_models(options, names):
         set(build(Request(StylizeSettings(**{"style": "aozora"} | options), (64, 96))).resolved["models"])
         == names
     )
+
+
+def test_a_run_that_began_before_the_overlay_network_found_print_can_keep_its_captions():
+    stored = {
+        "made": asdict(Fingerprint("a", "b", {})),
+        "settled": {"models": {"matte": "61dda942a4cc403d0f79"}},
+    }
+    assert migrate_journal(stored)["settled"]["models"] == {"matte": file_digest(overlays.WEIGHTS)}
 
 
 @pytest.mark.parametrize("name", wheel.FACES.extras)

@@ -53,28 +53,39 @@ def planes(rgb, coverage=None, colour=(1, 1, 1)):
 @pytest.mark.parametrize(("scale", "thickness"), [(0.5, 1), (1.2, 3)])
 def test_letters_are_covered_and_little_else(backdrop, colour, scale, thickness):
     coverage = letters(scale, thickness)
-    found = overlay_network()(planes(backdrop(), coverage, colour)) > 0.3
+    found = overlay_network()(planes(backdrop(), coverage, colour)).overlays > 0.3
     assert found[coverage > 0.5].mean() >= 0.98
     assert found[cv2.dilate(coverage, np.ones((13, 13))) == 0].mean() < 0.002
 
 
 @pytest.mark.parametrize("backdrop", [footage, sky])
 def test_an_image_without_overlays_has_no_confident_detection(backdrop):
-    assert overlay_network()(planes(backdrop())).max() < 0.9
+    assert overlay_network()(planes(backdrop())).overlays.max() < 0.9
+
+
+@pytest.mark.parametrize(("scale", "thickness"), [(0.5, 1), (1.2, 3)])
+def test_dull_and_soft_lettering_is_print_and_little_else(scale, thickness):
+    coverage = letters(scale, thickness)
+    rgb = planes(0.3 * footage() + 0.35, cv2.GaussianBlur(coverage, (0, 0), 0.8), (0.15, 0.2, 0.3))
+    found = cv2.resize(overlay_network()(rgb).printed, SIZE[::-1]) > 0.5
+    assert found[coverage > 0.5].mean() > 0.9
+    assert found[cv2.dilate(coverage, np.ones((41, 41))) == 0].mean() < 0.01
 
 
 def test_a_fence_is_no_caption():
     fence = np.zeros(SIZE, np.float32)
     fence[120:150, ::9] = fence[120:150, 1::9] = fence[126:128] = 1
-    assert overlay_network()(planes(footage(), cv2.GaussianBlur(fence, (0, 0), 0.6))).max() < 0.9
+    assert overlay_network()(planes(footage(), cv2.GaussianBlur(fence, (0, 0), 0.6))).overlays.max() < 0.9
 
 
 @pytest.mark.parametrize("size", [(1, 1), (7, 45), (64, 96)])
 def test_an_image_of_any_size_gets_a_probability_for_each_pixel(size):
-    probability = overlay_network()(np.random.default_rng(0).random((3, *size), np.float32))
-    assert probability.shape == size
-    assert probability.dtype == np.float32
-    assert 0 <= probability.min() <= probability.max() <= 1
+    found = overlay_network()(np.random.default_rng(0).random((3, *size), np.float32))
+    assert found.overlays.shape == size
+    assert found.printed.shape == tuple(max(round(side / 8), 1) for side in size)
+    for probability in found.overlays, found.printed:
+        assert probability.dtype == np.float32
+        assert 0 <= probability.min() <= probability.max() <= 1
 
 
 def test_a_result_depends_on_no_other_call():
@@ -82,7 +93,7 @@ def test_a_result_depends_on_no_other_call():
     alone = [overlay_network()(one) for one in images]
     with ThreadPoolExecutor(3) as pool:
         for result, expected in zip(pool.map(overlay_network(), images), alone, strict=True):
-            np.testing.assert_array_equal(result, expected)
+            np.testing.assert_equal(vars(result), vars(expected))
 
 
 @pytest.mark.parametrize(
@@ -110,12 +121,14 @@ def test_the_network_on_the_device_agrees_with_openvino(monkeypatch):
 
     cuda, rgb = SimulatedCuda(monkeypatch), planes(footage(), letters())
     with cuda.use():
-        probability = cuda_overlay_network(cuda.device)(rgb)
-    np.testing.assert_allclose(probability, overlay_network()(rgb), atol=1e-3)
+        found = cuda_overlay_network(cuda.device)(rgb)
+    expected = overlay_network()(rgb)
+    np.testing.assert_allclose(found.overlays, expected.overlays, atol=1e-3)
+    np.testing.assert_allclose(found.printed, expected.printed, atol=1e-3)
 
 
 def test_bf16_finds_the_same_strokes():
     rgb = planes(footage(), letters())
-    exact, fast = (overlay_network(allow_bf16)(rgb) for allow_bf16 in (False, True))
+    exact, fast = (overlay_network(allow_bf16)(rgb).overlays for allow_bf16 in (False, True))
     assert exact.max() > 0.9
     assert np.abs(fast - exact).max() < 0.1  # bf16 has 8 bits, and the sigmoid is steep at a stroke's edge

@@ -223,7 +223,8 @@ def test_the_drawing_never_waits_for_the_host(cuda: SimulatedCuda) -> None:
                 before = cuda.waits
                 part = stage(part)
                 waiting |= {stage.name} if cuda.waits > before else set()
-    assert waiting == {"analyse", "matte", "stylize"}  # for DIS, the parser, and the check for NaN
+    # They wait for DIS, for mattes that are tracked on the host, and for the check for NaN.
+    assert waiting == {"analyse", "matte", "overlays", "print", "stylize"}
 
 
 @pytest.mark.parametrize("precision", ["fp16", "bf16"])

@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import cv2
 import numpy as np
 import pytest
+from overlay_stubs import stub_network
 from small_runs import read_array
 
 from scenivid import StylizeSettings, frames, stylize
@@ -107,7 +108,7 @@ def test_a_fast_logo_stays_whole_where_the_network_does_not_run(speed):
 
 def test_a_word_that_is_found_late_shows_from_the_frame_in_which_it_appeared():
     words = [letters() & (number >= 3) for number in range(6)]
-    network = Mock(side_effect=lambda rgb: np.float32(rgb[0] > 0.9))
+    network = stub_network(lambda rgb: np.float32(rgb[0] > 0.9))
     reader = ContentReader(SIZE, network)
     find, keep = FindOverlays(reader), KeepLateCaptions(KeepCaptions(Mock()), reader)
     results = []
@@ -134,9 +135,7 @@ def test_only_a_clear_overlay_that_was_not_filmed_is_certain(probability, speed,
 
 
 def test_a_matte_that_the_network_has_lost_ends_in_identical_frames():
-    stage = FindOverlays(
-        ContentReader(SIZE, Mock(side_effect=[np.float32(letters())] + [0 * scenery()] * 12))
-    )
+    stage = FindOverlays(ContentReader(SIZE, stub_network([np.float32(letters())] + [0 * scenery()] * 12)))
     still = as_clip(np.broadcast_to(np.where(letters(), np.uint8(250), scenery()), (3, *SIZE)))
     shown = [stage(Frame(still, number, cut=not number)).own_overlays for number in range(13)]
     assert shown[1] is not None and shown[-1] is None

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import cv2
 import numpy as np
 import pytest
+from overlay_stubs import stub_network
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
@@ -61,7 +62,7 @@ def cast_at(centre, choices=NO_CHOICES):
 
 def render(images, probabilities, **fields):
     """The results of frames whose drawing is `DRAWN`. The network answers with these probabilities."""
-    find = FindOverlays(ContentReader((SIDE, SIDE), Mock(side_effect=probabilities)))
+    find = FindOverlays(ContentReader((SIDE, SIDE), stub_network(probabilities)))
     fields = {"casts": (cast_at(CENTRE),)} | fields
     frames = (
         Frame(as_clip(image), n, cut=not n, result=as_clip(DRAWN), **fields) for n, image in enumerate(images)
@@ -220,9 +221,9 @@ class Detector:
 
 def render_shot(images, probabilities, detector, late=()):
     """As `render`, for a shot in which nobody is tracked. The network sees the `late` frames afterwards."""
-    seen = iter([0 * one if number in late else one for number, one in enumerate(probabilities)])
-    find = FindOverlays(ContentReader((SIDE, SIDE), lambda _: next(seen), detector))
-    network = Mock(side_effect=[probabilities[number] for number in reversed(late)])
+    seen = [0 * one if number in late else one for number, one in enumerate(probabilities)]
+    find = FindOverlays(ContentReader((SIDE, SIDE), stub_network(seen), detector))
+    network = stub_network([probabilities[number] for number in reversed(late)])
     keep = KeepLateCaptions(KeepCaptions(Mock()), ContentReader((SIDE, SIDE), network, detector))
     frames = []
     for number, image in enumerate(images):
@@ -312,7 +313,7 @@ def test_which_faces_are_protected(found_by):
     everything = [np.ones((SIDE, SIDE), np.float32)]
     matte = Matte(*np.zeros((4, SIDE, SIDE), np.float32), faces=np.float32(FACE))
     if found_by == "drawings":
-        reader = ContentReader((SIDE, SIDE), Mock(side_effect=everything))
+        reader = ContentReader((SIDE, SIDE), stub_network(everything))
         frame = FindOverlays(reader)(Frame(as_clip(portrait()), 1, cut=True, result=as_clip(DRAWN)))
         late = KeepLateCaptions(KeepCaptions(Mock()), reader)
         late(replace(frame, casts=(cast_at(CENTRE),)))

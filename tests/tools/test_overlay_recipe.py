@@ -6,14 +6,17 @@ import cv2
 import numpy as np
 import pytest
 import torch
-from overlays import glyphs, graphics
+from overlays import glyphs, graphics, print_samples, train_print
 from overlays.canvas import HEIGHT, WIDTH, Canvas, fill
+from overlays.print_samples import PrintPhotographs
 from overlays.samples import SHARES, Photographs, View
 from overlays.train import HardViews, MatteProgram, Recipe
 
 from scenivid.errors import DataError
+from scenivid.perception.overlay_layers import find_overlays
 from scenivid.perception.overlays import WEIGHTS, CompiledOverlayNetwork
 from scenivid.perception.segmenter import read_weights
+from scenivid.perception.segmenter_tensors import CudaNetwork
 from scenivid.styles.card import ModelCard
 
 
@@ -22,6 +25,7 @@ def without_fonts(monkeypatch):
     word = cv2.putText(np.zeros((70, 220), np.uint8), "Word", (0, 62), 0, 2.5, 255, 8)
     disc = cv2.circle(np.zeros((128, 128, 4), np.uint8), (64, 64), 60, (255, 200, 0, 255), -1)
     monkeypatch.setattr(graphics, "render_phrase", lambda _: word)
+    monkeypatch.setattr(print_samples, "render_phrase", lambda _: word)
     monkeypatch.setattr(graphics, "pick_icon", lambda _: word[:, :70])
     monkeypatch.setattr(graphics, "pick_emoji", lambda _: disc)
 
@@ -72,9 +76,24 @@ def test_the_exported_weights_give_the_trained_result_in_openvino(photographs, t
     program.net.export(path, ModelCard("test", "overlay_matte", "A test.", "Apache-2.0", "none"))
     rgb = np.random.default_rng(0).integers(0, 255, (HEIGHT, WIDTH, 3), np.uint8)
     expected = program.net.eval()(torch.from_numpy(rgb)[None])[0].sigmoid().detach()
-    result = CompiledOverlayNetwork(path)(rgb.transpose(2, 0, 1) / np.float32(255))
+    result = CompiledOverlayNetwork(path)(rgb.transpose(2, 0, 1) / np.float32(255)).overlays
     np.testing.assert_allclose(result, expected, atol=1e-3)  # the file holds float16
     trained, built_in = (
         {name: one.shape for name, one in read_weights(file).items()} for file in (path, WEIGHTS)
     )
     assert trained == built_in
+
+
+def test_training_for_print_changes_only_its_own_output(photographs, tmp_path):
+    line = np.float32([[[100, 100], [200, 100], [200, 130], [100, 130]]])
+    samples = train_print.extract_samples(PrintPhotographs(tmp_path, {"things/one.jpg": line}), WEIGHTS, 8, 0)
+    program = train_print.PrintProgram(train_print.Recipe(batch=2, warmup=1), samples)
+    for index in range(3):
+        program.step(index)
+    program.export(WEIGHTS, tmp_path / "w", "none")
+    rgb = torch.randint(255, (1, 3, HEIGHT, WIDTH), generator=torch.Generator().manual_seed(0)) / 255
+    _, features = find_overlays(CudaNetwork(WEIGHTS, "cpu"), 2 * rgb - 1)
+    trained, built_in = (CompiledOverlayNetwork(file)(rgb[0].numpy()) for file in (tmp_path / "w", WEIGHTS))
+    np.testing.assert_array_equal(trained.overlays, built_in.overlays)
+    expected = program.head(*features)[0].sigmoid().detach()
+    np.testing.assert_allclose(trained.printed, expected, atol=0.01)  # the file holds 8 bits

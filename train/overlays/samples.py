@@ -73,7 +73,7 @@ class Photographs:
 
     def crop(self, view: View, rng: np.random.Generator) -> np.ndarray:
         """The view as float32, perhaps mirrored and tilted."""
-        image = _read(self.paths[view.photograph])
+        image = read_photograph(self.paths[view.photograph])
         size = np.array(image.shape[1::-1])
         margin = np.minimum(np.array([WIDTH, HEIGHT]) / view.zoom, size) / 2
         centre = margin + (view.x, view.y) * (size - 2 * margin)
@@ -89,6 +89,13 @@ def compose_batch(
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """Images, uint8 [N, HEIGHT, WIDTH, 3], and the `label` and `importance` of each."""
     canvases = [_compose(photographs.crop(view, rng), rng) for view in views]
+    return finish_batch(canvases, rng)
+
+
+def finish_batch(
+    canvases: Sequence[Canvas], rng: np.random.Generator
+) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Compress samples, and return them as `compose_batch` does."""
     strip = cv2.convertScaleAbs(np.vstack([one.rgb for one in canvases]).clip(0, 1), alpha=255)
     if rng.random() < 0.4:  # an edit that was uploaded again
         strip = _soften_chroma(_compress(strip, rng), rng.uniform(0.3, 1.2))
@@ -97,13 +104,12 @@ def compose_batch(
 
 
 def _compose(photograph: np.ndarray, rng: np.random.Generator) -> Canvas:
-    canvas = Canvas.unlabelled(_grade(photograph, rng))
+    canvas = Canvas.unlabelled(vary_look(photograph, rng))
     if rng.random() < 0.05:  # an end card or a clear sky
         colour = pick_colour(rng)
         canvas.rgb = draw_gradient(colour, (colour + rng.normal(0, 0.1, 3) * rng.integers(2)).clip(0, 1))
     if rng.random() < 0.2:
-        distractors = _draw_bars, _draw_grid, _draw_lights, _draw_panel
-        distractors[rng.choice(4, p=(0.37, 0.25, 0.26, 0.12))](canvas, rng)
+        draw_distractor(canvas, rng)
     letter_colour = None
     if rng.random() < 0.2:  # vivid letters without an outline, which resemble a filmed sign
         letter_colour = np.array(colorsys.hsv_to_rgb(rng.random(), *rng.uniform((0.7, 0.9), 1)))
@@ -120,7 +126,13 @@ def _compose(photograph: np.ndarray, rng: np.random.Generator) -> Canvas:
     return canvas
 
 
-def _grade(rgb: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+def draw_distractor(canvas: Canvas, rng: np.random.Generator) -> None:
+    """Add something that resembles text, without labelling it."""
+    distractors = _draw_bars, _draw_grid, _draw_lights, _draw_panel
+    distractors[rng.choice(4, p=(0.37, 0.25, 0.26, 0.12))](canvas, rng)
+
+
+def vary_look(rgb: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Vary the colours and the sharpness as cameras and editors do."""
     saturation, contrast = rng.uniform(0.6, 1.6), log_uniform(rng, 0.7, 1.5)
     mix = contrast * rng.normal(1, 0.05, (3, 1)) * (saturation * np.eye(3) + (1 - saturation) / 3)
@@ -232,7 +244,8 @@ def _compress(rgb: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
 
 @cache
-def _read(path: Path) -> np.ndarray:
+def read_photograph(path: Path) -> np.ndarray:
+    """RGB, uint8. A large photograph is reduced."""
     image = cv2.imread(str(path), cv2.IMREAD_COLOR_RGB)
     if image is None:
         raise DataError(f"can't read {path}: replace or remove it")

@@ -20,6 +20,7 @@ from torch.nn import functional
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
 from overlays.glyphs import require_fonts
+from overlays.print_head import PrintHead
 from overlays.samples import Photographs, View, compose_batch
 from scenivid.perception.overlay_layers import LEVELS, find_overlays
 from scenivid.perception.overlays import WEIGHTS
@@ -65,6 +66,7 @@ class TrainableMatte(nn.Module, TensorOperations):
 
     def __init__(self, widths: tuple[int, ...]) -> None:
         super().__init__()
+        self._widths = widths
         shapes = {"stem": (3, widths[0], 3), "lateral": (widths[0], _DETAIL_WIDTH, 1)}
         for stride, finer, width in zip(LEVELS, widths, widths[1:], strict=False):
             shapes[f"down{stride}"] = finer, width, 3
@@ -83,7 +85,8 @@ class TrainableMatte(nn.Module, TensorOperations):
 
     def forward(self, rgb: Tensor) -> Tensor:
         """Map uint8 RGB, [N, H, W, 3], to logits, [N, H, W]."""
-        return functional.pixel_shuffle(find_overlays(self, rgb.permute(0, 3, 1, 2) / 127.5 - 1), 2)[:, 0]
+        blocks, _ = find_overlays(self, rgb.permute(0, 3, 1, 2) / 127.5 - 1)
+        return functional.pixel_shuffle(blocks, 2)[:, 0]
 
     def convolve(self, name: str, x: Tensor, stride: int = 1) -> Tensor:
         layer = self.layers[name]
@@ -93,8 +96,8 @@ class TrainableMatte(nn.Module, TensorOperations):
         return self.norms[name](x) if name in self.norms else x
 
     def export(self, path: Path, card: ModelCard) -> None:
-        """Write the weights as float16, with the batch normalisation folded in."""
-        stored = {}
+        """Write the weights as float16, with the batch normalisation folded in, and an untrained head."""
+        stored = PrintHead(self._widths).quantize()
         self.eval()
         for name, layer in self.layers.items():
             folded = fuse_conv_bn_eval(layer, self.norms[name]) if name in self.norms else layer
@@ -190,6 +193,17 @@ class MatteProgram:
         return grid([rgb.permute(0, 3, 1, 2) / 255, *planes])
 
 
+def describe(recipe: str) -> ModelCard:
+    """The card of weights that were trained in this way."""
+    return ModelCard(
+        name=WEIGHTS.stem,
+        architecture=WEIGHTS.stem,
+        description="The mattes of burnt-in captions, emoji and logos, and of print: a small U-Net.",
+        licence="Apache-2.0",
+        recipe=recipe,
+    )
+
+
 def _dilate(labels: np.ndarray, radius: int) -> Tensor:
     kernel = np.ones((2 * radius + 1,) * 2, np.uint8)
     return torch.from_numpy(np.stack([cv2.dilate(one, kernel) for one in labels]))
@@ -210,13 +224,7 @@ def main() -> None:
     program = MatteProgram(recipe, Photographs(args.data))
 
     def export(step: int) -> None:
-        card = ModelCard(
-            name=WEIGHTS.stem,
-            architecture=WEIGHTS.stem,
-            description="The matte of burnt-in captions, emoji and logos: a small U-Net.",
-            licence="Apache-2.0",
-            recipe=f"python -m overlays.train, {step} steps of {recipe.batch} samples",
-        )
+        card = describe(f"python -m overlays.train, {step} steps of {recipe.batch} samples")
         program.net.export(args.out / WEIGHTS.name, card)
 
     train(program, recipe, args.out, recipe.run, export=export)

@@ -36,7 +36,7 @@ from scenivid.video.open import probe
 
 _UNSTATED_DRAWING = 4
 """The last `DRAWING_VERSION` that the records of batches didn't state."""
-_UNCHANGED_SINCE = {"flats": 14, "faces": 15, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
+_UNCHANGED_SINCE = {"flats": 15, "faces": 15, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
@@ -59,8 +59,9 @@ _CORRECTED_DIGESTS = {
     "a5b97b92555991d8ad38": "5d2e7dae0a51069d8852",  # aozora-5
     "c73328a6d1fa20e23ab7": "82a2e1f36a80f95c2e41",  # gouache
     "348e8605bbca4e17d3f7": "5401c0673d52ad955989",  # gouache-5
+    "61dda942a4cc403d0f79": "a29e88242c05e40854f9",  # overlay-matte, before it had an output for print
 }
-"""The digests that were recorded for built-in models before their cards were corrected, and today's."""
+"""The digests that were recorded for built-in models before changes that keep their results, and today's."""
 _LEARNED_KEYFRAMES = re.compile(r"[0-9a-f]{16,}\.safetensors")
 """The style of a `--painted` run in the releases that trained a network on the keyframes."""
 _STAGE_NAMES = {"flow": "analyse", "translate": "stylize", "steady": "deflicker", "between": "interpolate"}
@@ -76,6 +77,8 @@ def migrate_journal(values: Mapping[str, Any]) -> dict[str, Any]:
         resolved["engine"] = "openvino"
     if resolved and fingerprint.drawing < _MODELS_RECORDED_SINCE:
         resolved["models"] = None
+    if models := resolved.get("models"):
+        resolved["models"] = {name: _CORRECTED_DIGESTS.get(one, one) for name, one in models.items()}
     if resolved and "order" not in values["made"]["settings"]:
         resolved["order"] = fingerprint.settings["order"]
     if resolved and fingerprint.drawing < _SIGNS_READ_SINCE:

@@ -36,7 +36,8 @@ def identify_models(
         from scenivid.perception import sky
 
         files["sky-segmenter"] = sky.WEIGHTS
-    if settings.captions == "keep" or settings.effects.sky is not None:
+    has_cels = has_matte and settings.layers == "on" and style.card.flats
+    if settings.captions == "keep" or settings.effects.sky is not None or has_cels:
         from scenivid.perception import overlays
 
         files["overlay-matte"] = overlays.WEIGHTS

@@ -42,6 +42,7 @@ STATE_CLASSES = {
     "PetLook": "effects.pets",
     "PetTracks": "perception.pets.tracking",
     "Planes": "imaging.planes",
+    "PrintTrack": "stages.overlays.prints",
     "RecentLight": "stages.colour_memory.light_response",
     "SharedCast": "anime.shared_cast",
     "ShotState": "engine.shot_state",

@@ -163,7 +163,7 @@ class CaptionFinder:
         if self._recent:
             previous = self._recent[-1]
             self._close([row for row in self._rows if not row.follow(grey, previous)])
-            probability = self._network(np.divide(np.moveaxis(image, 2, 0), 255, dtype=np.float32))
+            probability = self._network(np.divide(np.moveaxis(image, 2, 0), 255, dtype=np.float32)).overlays
             matte = probability > _LIKELY
             for row in self._rows:
                 matte[row.window] &= ~row.letters

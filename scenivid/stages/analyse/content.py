@@ -11,10 +11,13 @@ import numpy as np
 from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane
 from scenivid.imaging.reduced_rgb import read_luma, read_rgb
-from scenivid.perception.overlays import network_size
+from scenivid.perception.overlays import Lettering, OverlayNetwork, network_size
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.copy_guard import OverlaySearch, Tile, search_overlays
+
+TileSearch = Callable[[Clip | StoredClip, Sequence[Tile]], list[HeadPlace]]
+"""Finds the faces in tiles of a frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -22,9 +25,9 @@ class ContentReader:
     """The network, for frames of one height and width."""
 
     size: tuple[int, int]
-    overlay_network: Callable[[Plane], Plane]
-    face_finder: Callable[[Clip | StoredClip, Sequence[Tile]], list[HeadPlace]] | None = None
-    """Searches tiles of a frame, if the run draws faces."""
+    overlay_network: OverlayNetwork
+    face_finder: TileSearch | None = None
+    """None if the run draws no faces."""
 
     def read(self, source: Clip | StoredClip) -> Content:
         return Content(source, self)
@@ -43,9 +46,13 @@ class Content:
         return read_luma(self.source, self._size)
 
     @cached_property
+    def lettering(self) -> Lettering:
+        return self.reader.overlay_network(read_rgb(self.source, self._size))
+
+    @property
     def overlays(self) -> Plane:
         """The probability of a caption or a logo, [h, w]."""
-        return self.reader.overlay_network(read_rgb(self.source, self._size))
+        return self.lettering.overlays
 
     def search_faces(self, opacity: Grey, before: OverlaySearch | None = None) -> OverlaySearch | None:
         """Search overlays with this matte, as in `search_overlays`; None if the run draws no faces."""

@@ -90,6 +90,14 @@ def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | No
     return resize(protected, overlays.opacity.shape) if protected[covered > 0].any() else None
 
 
+def map_heads(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Plane:
+    """1 on the heads of these faces, at a height and width."""
+    heads = np.zeros(size, np.float32)
+    for face in faces:
+        np.maximum(heads, ramp(_measure_distances(face, size), *_HEAD), out=heads)
+    return heads
+
+
 def map_features(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Grey:
     """1 where one of the faces may have its eyes, brows, nostrils or lips, at a height and width."""
     return np.asarray(np.any([_measure_distances(one, size) < _FEATURES for one in faces], 0), np.uint8)

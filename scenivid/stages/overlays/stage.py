@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -23,8 +23,12 @@ from scenivid.stages.overlays.faces import find_faces
 from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
 from scenivid.stages.pipeline import Stage, Step
 
-_Found = tuple[Overlays | None, Plane | None]
-"""The overlays of a frame, and `Matte.overlays`."""
+
+class _Found(NamedTuple):
+    overlays: Overlays | None = None
+    marked: Plane | None = None
+    printed: Plane | None = None
+    """`Matte.overlays` and `Matte.observed_print`."""
 
 
 @dataclass(eq=False)
@@ -65,20 +69,20 @@ class FindOverlays(Stage):
         before = self._state
         assert before is not None and frame.choice and frame.choice.match
         if frame.skipped and not (before.overlays or before.card):
-            return None, None
+            return _Found()
         track = carry_overlays(before, content.luma, frame.choice.match.flow)
         if frame.skipped:  # the next frame's flow leads to the last drawing
             searched, _ = _search(track.overlays, before, content)
             overlays, card = _add_card(searched, before.card, content, *frame.mattes)
             self._state = replace(before, card=card)
-            return overlays, None
+            return _Found(overlays)
         return self._finish(frame, 0, track, before, content)
 
     def _step(self, part: Part, index: int, content: Content, motion: PlaneMotion | None) -> _Found:
         before = None if part.cuts[index] else self._state
         flow = None if motion is None else np.moveaxis(motion.flow, 2, 0)
         track = track_overlays(before, content.luma, content.overlays, flow)
-        return self._finish(part, index, track, before, content)
+        return self._finish(part, index, track, before, content)._replace(printed=content.lettering.printed)
 
     def _finish(
         self, part: Part, index: int, track: OverlayTrack, before: OverlayTrack | None, content: Content
@@ -88,7 +92,7 @@ class FindOverlays(Stage):
         searched, search = _search(track.overlays, before, content)
         overlays, card = _add_card(searched, None if before is None else before.card, content, matte)
         self._state = replace(track, card=card, search=search)
-        return overlays, track.mark(matte.size) if matte else None
+        return _Found(overlays, track.mark(matte.size) if matte else None)
 
 
 @dataclass(eq=False)
@@ -154,9 +158,11 @@ def _add_card(
 
 
 def _with_overlays(part: Part, found: list[_Found]) -> Part:
-    overlays, marks = zip(*found, strict=True)
-    mattes = tuple(replace(matte, overlays=marks[index]) for index, matte in enumerate(part.mattes))
-    return replace(part, overlays=overlays, mattes=mattes)
+    mattes = tuple(
+        replace(matte, overlays=one.marked, observed_print=one.printed)
+        for matte, one in zip(part.mattes, found, strict=False)
+    )
+    return replace(part, overlays=tuple(one.overlays for one in found), mattes=mattes)
 
 
 def _is_carried(frame: Frame) -> bool:

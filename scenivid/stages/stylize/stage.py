@@ -37,7 +37,7 @@ class Stylize(Stage):
     name = "stylize"
     provides = "stylized"
     needs = ("analysis",)
-    uses = ("overlays", "light", "content")
+    uses = ("overlays", "light", "print", "content")
 
     def __init__(
         self, backend: Backend[Any], stylizer: Stylizer, failures: FailurePolicy, workers: int = 1

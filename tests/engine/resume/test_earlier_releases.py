@@ -86,14 +86,14 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 14),
-        ({"style": "scene"}, 14),
+        ({"style": "ink"}, 15),
+        ({"style": "scene"}, 15),
         ({"captions": "keep"}, 1),
         ({"style": "anime"}, 15),
         ({"faces": "anime"}, 15),
         ({"style": "anime", "faces": "keep"}, 15),
         ({"style": "anime", "sky": "keep"}, 15),
-        ({"style": "anime", "faces": "keep", "sky": "keep"}, 14),
+        ({"style": "anime", "faces": "keep", "sky": "keep"}, 15),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 15),
         ({"glow": 0.5}, 1),
