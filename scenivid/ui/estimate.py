@@ -29,7 +29,7 @@ _OUTPUT_COST = 0.18
 """The same for upscaling and encoding a pixel of the output."""
 _EFFECT_COST = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
-_FOLLOWING_COST, _SEARCH_COST = 3.0, 0.4
+_FOLLOWING_COST, _SEARCH_COST = 3.0, 0.6
 """Seconds on one core for a second of video that shows an object, and for one that doesn't."""
 _SHOWN_S = 15.0
 """The time for which an object is assumed to be visible."""
