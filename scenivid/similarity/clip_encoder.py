@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -31,10 +32,11 @@ class ClipEncoder:
 
     Args:
         network: open_clip's CLIP, frozen.
+        dtype: the format in which the image tower computes. Its weights and the embeddings stay in float32.
     """
 
-    def __init__(self, network: Any) -> None:
-        self.network = network
+    def __init__(self, network: Any, dtype: torch.dtype = torch.float32) -> None:
+        self.network, self.dtype = network, dtype
         size = network.visual.image_size
         self.size: int = size[0] if isinstance(size, tuple) else size
 
@@ -66,17 +68,23 @@ class ClipEncoder:
     def embed(self, image: Tensor) -> Tensor:
         """L2-normalised embeddings, [N, D], of images that already have the network's input size."""
         planes = [(image[:, i] - mean) / std for i, (mean, std) in enumerate(zip(MEAN, STD, strict=True))]
-        return F.normalize(self.network.encode_image(torch.stack(planes, 1)).float())
+        with nullcontext() if self.dtype is torch.float32 else torch.autocast(image.device.type, self.dtype):
+            embeddings = self.network.encode_image(torch.stack(planes, 1))
+        return F.normalize(embeddings.float())
 
 
 def load_clip(
-    device: torch.device | str = "cpu", weights: Path | None = None, download: bool = True
+    device: torch.device | str = "cpu",
+    weights: Path | None = None,
+    download: bool = True,
+    dtype: torch.dtype = torch.float32,
 ) -> ClipEncoder:
     """CLIP ViT-B/32 with OpenAI's weights, frozen.
 
     Args:
         weights: a state dict with open_clip's names, or OpenAI's TorchScript file; None takes torch's cache.
         download: fetch the file if it isn't there.
+        dtype: as for `ClipEncoder`.
 
     Raises:
         CheckpointError: the weights can't be obtained, or are another network's.
@@ -87,7 +95,7 @@ def load_clip(
         network.load_state_dict({key: value for key, value in state.items() if key not in _NOT_WEIGHTS})
     except RuntimeError as exc:
         raise CheckpointError(f"{path} doesn't contain CLIP ViT-B/32's weights") from exc
-    return ClipEncoder(network.to(device))
+    return ClipEncoder(network.to(device), dtype)
 
 
 def untrained_clip() -> ClipEncoder:

@@ -77,12 +77,16 @@ class VggEncoder:
 
 
 def open_encoder(
-    name: EncoderName, device: torch.device | str = "cpu", weights: Path | None = None
+    name: EncoderName,
+    device: torch.device | str = "cpu",
+    weights: Path | None = None,
+    clip_dtype: torch.dtype = torch.float32,
 ) -> SemanticEncoder:
     """Load an encoder by name.
 
     Args:
         weights: the published file, where it can't be downloaded.
+        clip_dtype: the format in which CLIP computes. It runs once for each patch, so it costs the most.
 
     Raises:
         CheckpointError: the weights can't be obtained; the message says where to put them.
@@ -97,7 +101,7 @@ def open_encoder(
     if name == "clip":
         from scenivid.similarity.clip_encoder import load_clip
 
-        return load_clip(device, weights)
+        return load_clip(device, weights, dtype=clip_dtype)
     raise ConfigError(f"unknown semantic encoder {name!r}; choose efficientnet, dino, clip or vgg19")
 
 

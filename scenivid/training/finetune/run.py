@@ -254,7 +254,7 @@ class FinetuneProgram(StyleGanProgram):
 
     def _open_constraints(self, settings: Constraints) -> ConstraintLosses:
         device = self.world.device
-        encoder = open_encoder(settings.encoder, device, settings.weights)
+        encoder = open_encoder(settings.encoder, device, settings.weights, self.gan.mixed.dtype)
         lpips = open_distance("lpips", device, settings.lpips_weights) if settings.wants_lpips else None
         direction = self._direction(encoder, settings) if settings.semantic * settings.directional else None
         return ConstraintLosses(self.source, encoder, lpips, settings, direction)

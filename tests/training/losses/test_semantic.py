@@ -70,6 +70,17 @@ def test_embeddings_have_length_one_and_belong_to_their_image(encoder: SemanticE
     torch.testing.assert_close(encoder.patch_embeddings(x[1:], boxes), parts[1:], atol=1e-5, rtol=0)
 
 
+def test_clip_in_bfloat16_gives_nearly_the_gradient_of_float32() -> None:
+    torch.manual_seed(0)
+    exact = tiny_clip()
+    x, y, boxes = images(0), images(1).requires_grad_(), draw_boxes(4, generator(1))
+    first, second = (
+        torch.autograd.grad(patch_contrast(encoder, x, y, boxes), y)[0]
+        for encoder in (exact, ClipEncoder(exact.network, torch.bfloat16))
+    )
+    assert 0 < (first - second).norm() < 0.1 * first.norm()
+
+
 def test_distances_vanish_for_equal_images(encoder: SemanticEncoder) -> None:
     x, y = images(0), images(1)
     assert abs(float(encoder.distance(x, x))) < 1e-5 < float(encoder.distance(x, y))
