@@ -3,9 +3,9 @@
     python train/prepare_open_data.py data/open
     python train/finetune_ablation.py data/open/paintings runs/constraints
 
-Each run is `train finetune` with recipes/scenes-finetune.toml, in a process of its own. All runs are measured
-at each of `--steps`. The table is then printed, and written to OUT/results.md and OUT/results.json, and
-OUT/pairs-STEP.png shows the first seed's pairs. Repeating the command resumes the runs.
+Each run is `train finetune` with recipes/scenes-finetune.toml, and is measured at each of `--steps`.
+After each seed, the table is printed, and written to OUT/results.md and OUT/results.json.
+OUT/pairs-STEP-SEED.png shows the pairs. Repeating the command resumes the runs.
 It downloads CLIP, VGG16 and DINOv2. docs/paper.md has the results.
 """
 
@@ -23,6 +23,7 @@ from statistics import fmean
 
 import torch
 from torch import Tensor
+from torch.nn.attention import SDPBackend, sdpa_kernel
 
 from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.networks import Features, load_clip, load_dino
@@ -33,7 +34,8 @@ from scenivid.training.data.datasets import UNSEEN_INDEX, stack_images
 from scenivid.training.finetune import run as finetune
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
-from scenivid.training.recipe import build_recipe
+from scenivid.training.recipe import load_recipe
+from scenivid.training.run.acceleration import MixedPrecision
 from scenivid.training.run.log import grid, last_step, save_png
 from scenivid.training.stylegan.network import load_generator
 from scenivid.training.stylegan.realism import CHUNK, sample
@@ -80,6 +82,8 @@ class Experiment:
     out: Path
     pairs: int
     """Number of measured pairs, and of crops of the paintings."""
+    overrides: tuple[str, ...] = ()
+    """Changes to the recipe, each as `key=value`."""
 
     def folder(self, arm: str, seed: int) -> Path:
         return self.out / f"{arm}-{seed}"
@@ -89,7 +93,9 @@ class Experiment:
         return self.folder(arm, seed) / f"stylegan2-{steps}.pt"
 
     def recipe(self, settings: Mapping[str, object]) -> finetune.Recipe:
-        return build_recipe(finetune.Recipe, RECIPE, {"images": str(self.paintings), **settings}.items())
+        own = {"images": str(self.paintings), **settings}
+        overrides = [f"{key}={value}" for key, value in own.items()]
+        return load_recipe(finetune.Recipe, RECIPE, [*self.overrides, *overrides])
 
 
 class Judge:
@@ -98,25 +104,31 @@ class Judge:
     def __init__(self, experiment: Experiment) -> None:
         recipe, self.count = experiment.recipe({}), experiment.pairs
         self.device = resolve_device("auto")
+        self.mixed = MixedPrecision(self.device, recipe.gan.precision)
         self.clip, self.dino = load_clip(self.device), load_dino(self.device)
         self.segmenter = open_segmenter("clusters")  # on the CPU, as k-means would often wait for a GPU
         self.sources = self.generate(recipe.source)
         self.crops = crop_paintings(experiment, self.sources.shape[-1], self.count)
-        self.source_dino = embed(self.dino, self.sources)
-        self.painting_clip, self.painting_dino = embed(self.clip, self.crops), embed(self.dino, self.crops)
+        self.source_dino = self.embed(self.dino, self.sources)
+        self.painting_clip = self.embed(self.clip, self.crops)
+        self.painting_dino = self.embed(self.dino, self.crops)
 
     def generate(self, networks: Path) -> Tensor:
         return generate(networks, self.count, self.device)
 
+    def embed(self, network: Features, images: Tensor) -> Tensor:
+        with self.mixed.cast():
+            return torch.cat([network(chunk) for chunk in torch.split(images, CHUNK)])
+
     def score(self, images: Tensor) -> Scores:
         """Measure the `COLUMNS` of images [N, 3, H, W] in [0, 1], each the partner of one source image."""
-        dino = embed(self.dino, images)
+        dino = self.embed(self.dino, images)
         segmented = score_pairs(self.segmenter, self.sources[:_SEGMENTED_PAIRS], images[:_SEGMENTED_PAIRS])
         return {
             "content": float((dino * self.source_dino).sum(1).mean()),
             "agreement": fmean(pair.agreement for pair in segmented),
             "ssim": float(ssim_luma(self.sources.numpy(), images.numpy()).mean()),
-            "cmmd": gaussian_mmd(embed(self.clip, images), self.painting_clip),
+            "cmmd": gaussian_mmd(self.embed(self.clip, images), self.painting_clip),
             "dino_mmd": gaussian_mmd(dino, self.painting_dino),
         }
 
@@ -137,10 +149,6 @@ def crop_paintings(experiment: Experiment, size: int, count: int) -> Tensor:
     return stack_images(paintings, UNSEEN_INDEX, count)
 
 
-def embed(network: Features, images: Tensor) -> Tensor:
-    return torch.cat([network(chunk) for chunk in torch.split(images, CHUNK)])
-
-
 def train_and_measure(experiment: Experiment, arm: str, seed: int, steps: int) -> Scores:
     """Continue one run until it has taken `steps` steps, and measure its averaged generator."""
     folder, networks = experiment.folder(arm, seed), experiment.networks(arm, seed, steps)
@@ -149,7 +157,8 @@ def train_and_measure(experiment: Experiment, arm: str, seed: int, steps: int) -
             raise SystemExit(f"{folder} is already past step {steps}: choose another output folder")
         constraints = {f"constraints.{key}": value for key, value in ARMS[arm].items()}
         recipe = experiment.recipe({"run.seed": seed, "run.steps": steps, **constraints})
-        finetune.run(recipe, folder).replace(networks)
+        with sdpa_kernel(SDPBackend.MATH):  # on a CPU, the fused attention's backward pass is slow in bf16
+            finetune.run(recipe, folder).replace(networks)
     judge = open_judge(experiment)
     return judge.score(judge.generate(networks))
 
@@ -160,9 +169,9 @@ def measure_chance(experiment: Experiment) -> Scores:
     return judge.score(judge.sources.roll(1, dims=0))
 
 
-def draw_sheet(experiment: Experiment, arms: Sequence[str], steps: int) -> Tensor:
-    """The source images, then a row for the first seed of each arm, and then crops of the paintings."""
-    files = [experiment.recipe({}).source, *(experiment.networks(arm, 0, steps) for arm in arms)]
+def draw_sheet(experiment: Experiment, arms: Sequence[str], seed: int, steps: int) -> Tensor:
+    """The source images, then a row for each arm, and then crops of the paintings."""
+    files = [experiment.recipe({}).source, *(experiment.networks(arm, seed, steps) for arm in arms)]
     rows = [generate(file, _SHEET_COLUMNS) for file in files]
     return grid([*rows, crop_paintings(experiment, rows[0].shape[-1], _SHEET_COLUMNS)])
 
@@ -196,24 +205,27 @@ def main() -> None:
     parser.add_argument("--steps", type=int, nargs="+", default=[200, 400, 700, 1000], help="when to measure")
     parser.add_argument("--pairs", type=int, default=256, help="pairs to measure")
     parser.add_argument("--processes", type=int, help="runs at a time (default: all)")
+    parser.add_argument("--set", nargs="+", default=[], metavar="KEY=VALUE", help="changes to the recipe")
     args = parser.parse_args()
-    experiment = Experiment(args.paintings, args.out, args.pairs)
+    experiment = Experiment(args.paintings, args.out, args.pairs, tuple(args.set))
     processes = args.processes or len(args.arms) * args.seeds
-    results: dict[str, dict[str, list[Scores]]] = {"0": {}}
     with ProcessPoolExecutor(processes, get_context("spawn"), _start_worker) as pool:
+        results = {"0": {"unrelated source images": [pool.submit(measure_chance, experiment).result()]}}
         for steps in sorted(args.steps):
-            runs = {
-                arm: [pool.submit(train_and_measure, experiment, arm, i, steps) for i in range(args.seeds)]
-                for arm in args.arms
-            }
-            if not results["0"]:
-                results["0"]["unrelated source images"] = [pool.submit(measure_chance, experiment).result()]
-            results[str(steps)] = {arm: [run.result() for run in seeds] for arm, seeds in runs.items()}
-            table = format_table(results)
-            print(json.dumps(results), table, sep="\n\n", flush=True)
-            (args.out / "results.json").write_text(json.dumps(results, indent=1), encoding="utf-8")
-            (args.out / "results.md").write_text(table, encoding="utf-8")
-            save_png(draw_sheet(experiment, args.arms, steps), args.out / f"pairs-{steps}.png")
+            results[str(steps)] = {arm: [] for arm in args.arms}
+            seeds = [
+                {arm: pool.submit(train_and_measure, experiment, arm, seed, steps) for arm in args.arms}
+                for seed in range(args.seeds)
+            ]
+            for seed, runs in enumerate(seeds):
+                for arm, run in runs.items():
+                    results[str(steps)][arm].append(run.result())
+                table = format_table(results)
+                print(json.dumps(results), table, sep="\n\n", flush=True)
+                (args.out / "results.json").write_text(json.dumps(results, indent=1), encoding="utf-8")
+                (args.out / "results.md").write_text(table, encoding="utf-8")
+                sheet = draw_sheet(experiment, args.arms, seed, steps)
+                save_png(sheet, args.out / f"pairs-{steps}-{seed}.png")
 
 
 if __name__ == "__main__":

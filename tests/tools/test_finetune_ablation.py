@@ -30,6 +30,12 @@ def test_a_repeated_run_measures_the_networks_of_the_step_that_it_names(script, 
         script.train_and_measure(experiment, "unconstrained", 0, steps=1)
 
 
+def test_overrides_change_the_recipe_but_not_what_tells_the_runs_apart(script, tmp_path):
+    experiment = script.Experiment(tmp_path, tmp_path, pairs=2, overrides=("gan.batch=2", "run.seed=7"))
+    recipe = experiment.recipe({"run.seed": 1})
+    assert (recipe.gan.batch, recipe.run.seed, recipe.images) == (2, 1, tmp_path)
+
+
 def test_the_table_has_the_mean_and_the_range_of_the_seeds(script):
     seeds = [dict.fromkeys(script.COLUMNS, value) for value in (0.1, 0.2, 0.6)]
     row = script.format_table({"400": {"paper": seeds}}).splitlines()[-1]
