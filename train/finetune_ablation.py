@@ -54,6 +54,7 @@ ARMS: dict[str, dict[str, object]] = {
         "patch": 0.5,
     },
     "paper": {},
+    "paper-4-patches": {"patches": 4},  # CLIP runs once for each patch, so a CPU can afford this one
 }
 """How each arm changes the recipe's `[constraints]`, which are the paper's."""
 COLUMNS = {
