@@ -239,6 +239,11 @@ def test_presets_are_recipes_of_the_chain(name: str) -> None:
     assert Path(stages["lite"].teacher) == Path("out/translator/style.safetensors")
 
 
+def test_the_preset_256_has_the_constraints_of_the_paper() -> None:
+    ours, paper = (load_recipe(Recipe, preset(name)).finetune.constraints for name in ("256", "paper"))
+    assert ours == paper
+
+
 def test_the_lite_table_of_an_earlier_recipe_sets_the_last_stage(tmp_path: Path) -> None:
     keys = ["lite.run.steps=7", "lite.crop=64", "lite.pairs.size=64", "lite.paint='none'", "shares.lite=0.3"]
     (tmp_path / "chain.toml").write_text("\n".join([*keys, "lite.network.brush=2"]))
