@@ -46,7 +46,7 @@ class Usage:
     peak_mb: float
 
 
-Options = dict[str, list[Any]]
+Options = dict[str, Any]
 """`shots` and `object`, as Python takes them."""
 Render = Callable[[Options], Usage]
 """Updates an interface's output."""
@@ -141,9 +141,9 @@ def _count_cpu_s(process: psutil.Process) -> float:
 
 def _read_peak_mb(process: psutil.Process) -> float:
     """The peak resident memory so far. It is 0 for a process that has ended, and outside Linux."""
-    with suppress(OSError, TypeError):
+    with suppress(OSError, IndexError):
         status = Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8")
-        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
+        return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) / 1024
     return 0.0
 
 

@@ -190,7 +190,8 @@ def _make_network(side: int) -> Any:
         vision_config={"backbone_feature_sizes": [[side // stride] * 2 for stride in (4, 8, 16)]},
     )
     with no_init_weights():
-        return Sam2VideoModel(config).eval()
+        model: Any = Sam2VideoModel(config)
+    return model.eval()
 
 
 def _download(tensor: torch.Tensor) -> Plane:

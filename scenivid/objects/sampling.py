@@ -51,7 +51,8 @@ class Target:
 
     @classmethod
     def remember(cls, sam: Sam, image: Image, features: Features, mask: Mask) -> Target:
-        scout = sam.scout and (sam.scout, sam.scout.remember(sam.scout.encode(image), mask))
+        small = sam.scout
+        scout = None if small is None else (small, small.remember(small.encode(image), mask))
         return cls(sam.remember(features, mask), measure_colours(image, mask), scout)
 
     def may_be_in(self, image: Image) -> bool:
