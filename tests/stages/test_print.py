@@ -30,6 +30,8 @@ SIDE, CELLS = 256, 32
 WORD = cv2.putText(np.zeros((SIDE, SIDE), np.uint8), "Tokyo 64", (88, 134), 0, 0.6, 255, 2) > 127
 LINE = np.zeros((CELLS, CELLS), np.float32)
 LINE[13:19, 9:23] = 1
+SURE = 0.98
+"""The network's probability for a clear line of text."""
 MIDDLE = HeadPlace(np.full(2, 0.5), np.full(2, 0.08))
 SHADED = np.uint8(cv2.resize(np.random.default_rng(0).uniform(40, 220, (20, 20)), (SIDE, SIDE)))
 """It counts as a picture."""
@@ -103,28 +105,32 @@ def follow(probabilities):
 
 def test_print_follows_the_flow_and_does_not_blink_when_the_network_misses_it():
     stage = FollowPrint()
-    for number, seen in enumerate([0.9, None, 0, 0.1, None, None, 0.4, 0]):
+    for number, seen in enumerate([SURE, None, 0, 0.1, None, None, 0.4, 0]):
         shown = np.roll(show(stage, make_frame(number, seen, speed=1)), -number, 1)
         assert shown[LINE > 0].min() == 1 and not shown[:, :7].any()
 
 
 def test_print_fades_in_and_out_and_a_single_detection_does_not_show():
-    assert max(follow([0, 0, 0.9, 0, 0])) == 0
-    shown = follow([0] + [0.95] * 10 + [0] * 50)
-    assert shown[10] == 1 and shown[-1] == 0
+    assert max(follow([0, 0, SURE, 0, 0])) == 0
+    shown = follow([0] + [SURE] * 16 + [0] * 50)
+    assert shown[16] == 1 and shown[-1] == 0
     assert np.abs(np.diff(shown)).max() < 0.34
+
+
+def test_the_pattern_of_a_dress_is_no_print():
+    assert max(follow([0.6, 0.8, 0.85, 0.7] * 8)) == 0
 
 
 def test_a_cut_ends_print_at_once():
     stage = FollowPrint()
-    assert show(stage, make_frame(0, 0.9)).any()
+    assert show(stage, make_frame(0, SURE)).any()
     assert not show(stage, make_frame(1, 0, cut=True)).any()
 
 
 @pytest.mark.parametrize("is_kept", [False, True])
 def test_a_caption_that_is_kept_is_no_print(is_kept):
     caption = Overlays(*[np.uint8(255 * cv2.resize(LINE, (SIDE, SIDE)))] * 3)
-    shown = show(FollowPrint(keeps_captions=is_kept), make_frame(0, 0.9, overlays=(caption,)))
+    shown = show(FollowPrint(keeps_captions=is_kept), make_frame(0, SURE, overlays=(caption,)))
     assert shown.any() != is_kept
 
 
@@ -132,7 +138,7 @@ def test_a_caption_that_is_kept_is_no_print(is_kept):
 def test_a_face_that_appears_in_print_is_spared_at_once(found_by):
     found = []
     stage = FollowPrint(lambda source, tiles: found)
-    assert show(stage, make_frame(0, 0.9))[16, 16] == 1
+    assert show(stage, make_frame(0, SURE))[16, 16] == 1
     face = cv2.circle(0 * LINE, (16, 16), 3, 1, -1)
     cast = Cast(People((Person(0, MIDDLE),)), {0: CharacterChoices()})
     fields = {"tracker": {"casts": (cast,)}, "parser": {"faces": face}, "search": {}}[found_by]
@@ -146,7 +152,7 @@ def test_a_printed_face_that_moves_stays_spared_without_another_search():
     searches = []
     stage = FollowPrint(lambda source, tiles: searches.append(tiles) or [MIDDLE])
     for number in range(4):
-        frame = make_frame(number, 0.9 if number == 0 else None, speed=1)
+        frame = make_frame(number, SURE if number == 0 else None, speed=1)
         frame.source.array[:] = np.roll(frame.source.array, 8 * number, 3)
         shown = np.roll(show(stage, frame), -number, 1)
         assert shown[16, 9] > 0.9 and not shown[16, 12:20].any()
@@ -175,7 +181,7 @@ def test_a_run_draws_the_print_that_its_network_finds_on_a_cel(tensors):
 
 def test_a_resumed_run_shows_the_same_print(tmp_path):
     stage, resumed = (FollowPrint(lambda source, tiles: []) for _ in range(2))
-    stage(make_frame(0, 0.9))
+    stage(make_frame(0, SURE))
     save_states(stage.state(), tmp_path / "state")
     resumed.restore(load_states(tmp_path / "state"))
     np.testing.assert_array_equal(*(show(one, make_frame(1, 0.0)) for one in (stage, resumed)))
