@@ -12,7 +12,7 @@ from scenivid.perception.segmenter_tensors import TensorOperations
 class PrintHead(nn.Module, TensorOperations):
     """Maps the features of a matte with these `widths` to logits. Untrained, it finds nothing."""
 
-    def __init__(self, widths: tuple[int, ...], width: int = 20) -> None:
+    def __init__(self, widths: tuple[int, ...], width: int = 32) -> None:
         super().__init__()
         layers = {
             "print_fine": nn.Conv2d(2 * (widths[1] + widths[2]), width, 1),

@@ -15,7 +15,8 @@ from scenivid.errors import DataError
 
 _AROUND_LINE = 0.35
 _DRAWN = 0.25
-"""The shares of the samples that show a labelled line, and of those that get drawn lettering."""
+_PATTERNED = 0.15
+"""The shares of the samples that show a labelled line, that get drawn lettering, and that get a pattern."""
 _TALLEST = 70
 """The height of a line, in pixels, from which the detector has mostly taken a whole object for text."""
 _ZOOM = (0.8, 2.3)
@@ -48,6 +49,8 @@ class PrintPhotographs:
         canvas = self._crop(int(rng.integers(len(self._paths))), rng, around_line=False)
         if choice < _AROUND_LINE + _DRAWN:
             _draw_lettering(canvas, rng)
+        elif choice < _AROUND_LINE + _DRAWN + _PATTERNED:
+            _draw_pattern(canvas, rng)
         elif rng.random() < 0.15 and not canvas.label.any():
             draw_distractor(canvas, rng)
         return canvas
@@ -97,6 +100,30 @@ def _draw_lettering(canvas: Canvas, rng: np.random.Generator) -> None:
         ink = behind + (0.35 if behind.mean() < 0.5 else -0.35)
     canvas.paint(blur(letters, rng.uniform(0.4, 1.3)), fill(ink) * shading / shading.mean())
     canvas.mark(_close(letters, 0.8 * size, 0.35 * size), 1.0)
+
+
+def _draw_pattern(canvas: Canvas, rng: np.random.Generator) -> None:
+    """Cloth with streaks, spots or a repeated motif, which has the strokes of print without its lines."""
+    cloth = _draw_waves(rng) > rng.uniform(-2, 0)
+    shading = (rng.uniform(0.5, 1) * (1 + 0.12 * _draw_waves(rng)))[..., None]
+    canvas.paint(blur(cloth.astype(np.float32), 1), fill(pick_colour(rng, white=0.35, black=0.25)) * shading)
+    canvas.label[cloth] = 0
+    for _ in range(rng.integers(1, 4)):
+        marks = blur(np.float32(_draw_marks(rng) > rng.uniform(-0.2, 1)), rng.uniform(0.4, 1))
+        canvas.paint(marks * cloth, fill(pick_colour(rng, white=0.3, black=0.35)) * shading)
+
+
+def _draw_marks(rng: np.random.Generator) -> np.ndarray:
+    """Stretched and folded noise with a deviation of about 1. Half of the time, it repeats."""
+    period = int(rng.integers(2, 7)) if rng.random() < 0.5 else 128
+    noise = rng.standard_normal((period, period), np.float32)
+    width = log_uniform(rng, 1.5, 10)
+    length = width * log_uniform(rng, 1, 7)
+    angle = rng.normal(0, 0.25) if rng.random() < 0.5 else rng.uniform(0, np.pi)
+    rows, columns = (one + 4 * _draw_waves(rng) for one in np.indices((HEIGHT, WIDTH), np.float32))
+    x = (columns * np.cos(angle) + rows * np.sin(angle)) / width
+    y = (rows * np.cos(angle) - columns * np.sin(angle)) / length
+    return cv2.remap(noise, np.float32(x), np.float32(y), cv2.INTER_CUBIC, None, cv2.BORDER_WRAP)
 
 
 def _draw_waves(rng: np.random.Generator) -> np.ndarray:

@@ -2,7 +2,7 @@
 
 PYTHONPATH=train python -m overlays.train_print DATA --labels runs/print_labels.jsonl --out runs/print
 
-The other weights are copied unchanged, so their features are computed once. Those take 1.2 GB of memory.
+The other weights are copied unchanged, so their features are computed once. Those take 2.4 GB of memory.
 """
 
 from __future__ import annotations
@@ -46,8 +46,8 @@ _STRIP = 8
 class Recipe:
     """Settings of the head's training."""
 
-    run: RunSettings = RunSettings(steps=3000, checkpoint_minutes=2, log_every=250, tensorboard=False)
-    samples: int = 12_000
+    run: RunSettings = RunSettings(steps=10_000, checkpoint_minutes=2, log_every=250, tensorboard=False)
+    samples: int = 24_000
     batch: int = 32
     learning_rate: float = 1e-2
     warmup: int = 60

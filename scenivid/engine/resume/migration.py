@@ -59,7 +59,7 @@ _CORRECTED_DIGESTS = {
     "a5b97b92555991d8ad38": "5d2e7dae0a51069d8852",  # aozora-5
     "c73328a6d1fa20e23ab7": "82a2e1f36a80f95c2e41",  # gouache
     "348e8605bbca4e17d3f7": "5401c0673d52ad955989",  # gouache-5
-    "61dda942a4cc403d0f79": "a29e88242c05e40854f9",  # overlay-matte, before it had an output for print
+    "61dda942a4cc403d0f79": "e3bdb75617cec827c663",  # overlay-matte, before it had an output for print
 }
 """The digests that were recorded for built-in models before changes that keep their results, and today's."""
 _LEARNED_KEYFRAMES = re.compile(r"[0-9a-f]{16,}\.safetensors")

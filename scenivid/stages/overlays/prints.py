@@ -35,8 +35,8 @@ from scenivid.stages.pipeline import Stage
 
 _LIKELY = (0.85, 0.93)
 _STILL_LIKELY = (0.45, 0.6)
-"""The evidence over which print appears, and that over which it ends once it is shown. The patterns of cloth
-reach about 0.85, and would come and go."""
+"""The evidence over which print appears, and that over which it ends once it is shown. With less, patches
+of patterned cloth would come and go."""
 _SHOWN = (0.2, 0.6)
 """The opacity over which the second range replaces the first."""
 _LEARNING_S = (0.1, 0.6)
