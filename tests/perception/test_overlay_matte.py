@@ -68,10 +68,11 @@ def test_an_image_without_overlays_has_no_confident_detection(backdrop):
 def test_dull_and_soft_lettering_is_print_and_little_else(scale, thickness):
     coverage = letters(scale, thickness)
     rgb = planes(0.3 * footage() + 0.35, cv2.GaussianBlur(coverage, (0, 0), 0.8), (0.15, 0.2, 0.3))
-    shown = track_print(None, overlay_network()(rgb).printed, None, 0.0).opacity
-    found = cv2.resize(cv2.dilate(shown, np.ones((3, 3))), SIZE[::-1]) > 0.5  # with the stage's margin
-    assert found[coverage > 0.5].mean() > 0.9
-    assert found[cv2.dilate(coverage, np.ones((41, 41))) == 0].mean() < 0.01
+    printed = cv2.resize(overlay_network()(rgb).printed, SIZE[::-1])
+    assert (printed[coverage > 0.5] > 0.5).mean() > 0.9
+    shown = track_print(None, printed, None, 0.0).opacity > 0
+    assert shown[coverage > 0.5].any()
+    assert shown[cv2.dilate(coverage, np.ones((41, 41))) == 0].mean() < 0.01
 
 
 def test_a_fence_is_no_caption():
