@@ -83,12 +83,13 @@ def test_arrays_have_the_cuts_of_a_file_whatever_the_inference_size(video, seen)
     assert seen == FIRSTS
 
 
-def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches):
+def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches, caplog):
     pytest.importorskip("decord")
+    caplog.set_level("DEBUG", "scenivid.video")  # it says why decord was given up
     with open_video(video, batches=True) as reader:
         found = cuts.SourceCuts.watch(reader, ReadSettings())
         times = [pts for clip in reader.clips(5) for pts in clip.pts if found.begins_shot(pts)]
-    assert reader.decoder == "decord (auto)" and not reader.notes
+    assert reader.decoder == "decord (auto)" and not reader.notes, caplog.text
     assert [round(25 * time) for time in times] == FIRSTS and not searches.called
 
 
