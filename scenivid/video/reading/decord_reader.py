@@ -196,8 +196,8 @@ def _read(decord: DecordProcess, group: range, info: VideoInfo, at: str) -> Pixe
         ) from exc
     if pixels.shape != (len(group), info.height, info.width, 3):
         raise InputError(
-            f"{info.path}: decord gives {tuple(pixels.shape[1:3])} rows and columns, expected"
-            f" {(info.height, info.width)}; use --decoder pyav"
+            f"{info.path}: decord gives {tuple(pixels.shape[1:])} rows, columns and channels, expected"
+            f" {(info.height, info.width, 3)}; use --decoder pyav"
         )
     return pixels
 

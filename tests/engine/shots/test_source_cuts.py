@@ -86,6 +86,7 @@ def test_arrays_have_the_cuts_of_a_file_whatever_the_inference_size(video, seen)
 def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches, caplog):
     pytest.importorskip("decord")
     caplog.set_level("DEBUG", "scenivid.video")  # it says why decord was given up
+    make_video(video, size=(128, 64))  # with AVX-512, decord takes the padding of 96 pixels for a channel
     with open_video(video, batches=True) as reader:
         found = cuts.SourceCuts.watch(reader, ReadSettings())
         times = [pts for clip in reader.clips(5) for pts in clip.pts if found.begins_shot(pts)]
