@@ -13,7 +13,7 @@ from unittest.mock import Mock
 
 import imageio_ffmpeg
 import pytest
-from shots_clip import DETECTED, make_video
+from shots_clip import CUTS, DETECTED, make_video
 from small_runs import read_array
 
 from scenivid import ConfigError, StylizeSettings, frames, list_shots, stylize
@@ -91,7 +91,7 @@ def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches, caplog):
         found = cuts.SourceCuts.watch(reader, ReadSettings())
         times = [pts for clip in reader.clips(5) for pts in clip.pts if found.begins_shot(pts)]
     assert reader.decoder == "decord (auto)" and not reader.notes, caplog.text
-    assert [round(25 * time) for time in times] == FIRSTS and not searches.called
+    assert tuple(round(25 * time) for time in times) == CUTS and not searches.called
 
 
 def test_a_preview_has_the_cuts_that_entries_add_and_remove(video, seen):
