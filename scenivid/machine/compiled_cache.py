@@ -11,6 +11,7 @@ import sys
 import zlib
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 
 from scenivid.errors import ScenividError
@@ -23,8 +24,9 @@ _MAX_CUT_BYTES = 128 << 10
 """The same for cuts: a few thousand lists, so that trimming the folder stays quick."""
 _MAX_MATTE_BYTES = 1 << 30
 """The same for mattes: a few hours of video."""
+_SMALL_FILE_BYTES = 1 << 20
 _LARGE_FILE_BYTES = 32 << 20
-"""Hashing a smaller file takes no noticeable time."""
+"""The sizes from which a process remembers a file's digest, and from which that is kept on disk."""
 _CHECKSUM_BYTES = 4
 _NAME_LENGTH = 32
 """Hexadecimal digits of an entry's name."""
@@ -114,9 +116,12 @@ def file_stamp(file: Path) -> object:
 
 
 def file_sha256(file: Path) -> str:
-    """The hexadecimal SHA-256 of a file. That of a large one is cached for as long as its stamp stays."""
-    if file.stat().st_size < _LARGE_FILE_BYTES:
+    """The hexadecimal SHA-256 of a file. Unless that is small, it is cached while the file's stamp stays."""
+    size = file.stat().st_size
+    if size < _SMALL_FILE_BYTES:
         return hash_file(file)
+    if size < _LARGE_FILE_BYTES:
+        return _hash_once(file, file_stamp(file))
     name = entry_name("sha256", file_stamp(file))
     if stored := model_cache().read(name):
         return stored.decode()
@@ -129,6 +134,12 @@ def hash_file(path: Path) -> str:
     """Like `file_sha256`, but it always reads the file."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+@lru_cache(maxsize=64)
+def _hash_once(file: Path, stamp: object) -> str:
+    """A run asks for the digest of each model several times."""
+    return hash_file(file)
 
 
 def _user_folders(kind: str) -> tuple[Path, ...]:

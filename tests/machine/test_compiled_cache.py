@@ -99,8 +99,10 @@ def test_the_least_recently_used_entries_are_deleted(folder, monkeypatch):
     assert sorted(entry.name for entry in folder.iterdir()) == ["a", "c"]
 
 
-def test_a_large_file_is_hashed_again_only_after_it_has_changed(tmp_path, monkeypatch):
-    monkeypatch.setattr(compiled_cache, "_LARGE_FILE_BYTES", 3)
+@pytest.mark.parametrize("large_bytes", [3, 100], ids=["on disk", "in memory"])
+def test_a_large_file_is_hashed_again_only_after_it_has_changed(tmp_path, monkeypatch, large_bytes):
+    monkeypatch.setattr(compiled_cache, "_SMALL_FILE_BYTES", 3)
+    monkeypatch.setattr(compiled_cache, "_LARGE_FILE_BYTES", large_bytes)
     path = tmp_path / "weights"
     for content in (b"first", b"the second"):
         path.write_bytes(content)
