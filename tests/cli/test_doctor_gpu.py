@@ -36,6 +36,7 @@ def doctor(monkeypatch, capsys):
     cuda = TrainingCuda(monkeypatch)
     monkeypatch.setattr(gpu, "_open_worker", lambda: nullcontext(InlinePool()))
     monkeypatch.setattr(raft, "load_default_raft", lambda device, _: raft.load_raft("raft-small", device))
+    monkeypatch.setattr(raft, "_UPDATES", 2)  # further updates repeat the same operations
 
     def run(*checks):
         monkeypatch.setattr(gpu_checks, "list_checks", lambda: checks)
