@@ -11,12 +11,11 @@ import sys
 import zlib
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import lru_cache
 from pathlib import Path
 
 from scenivid.errors import ScenividError
 from scenivid.machine import atomic
-from scenivid.machine.paths import cache_dir
+from scenivid.machine.paths import cache_dir, cached_by_file
 
 _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
@@ -121,7 +120,7 @@ def file_sha256(file: Path) -> str:
     if size < _SMALL_FILE_BYTES:
         return hash_file(file)
     if size < _LARGE_FILE_BYTES:
-        return _hash_once(file, file_stamp(file))
+        return _hash_once(file)
     name = entry_name("sha256", file_stamp(file))
     if stored := model_cache().read(name):
         return stored.decode()
@@ -136,10 +135,8 @@ def hash_file(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-@lru_cache(maxsize=64)
-def _hash_once(file: Path, stamp: object) -> str:
-    """A run asks for the digest of each model several times."""
-    return hash_file(file)
+_hash_once = cached_by_file(hash_file)
+"""A run asks for the digest of each model several times."""
 
 
 def _user_folders(kind: str) -> tuple[Path, ...]:
