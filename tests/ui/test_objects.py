@@ -12,6 +12,7 @@ from test_cast import client as client
 from test_cast import upload
 from test_shots_api import render
 
+from scenivid.engine.shots import cuts
 from scenivid.errors import ConfigError
 from scenivid.objects.sam import load_sam
 from scenivid.objects.track import Span
@@ -117,7 +118,8 @@ def test_a_job_with_other_objects_or_names_updates_the_last_result(client, sourc
     assert [values["updates"] for values in children.values] == [False, True, True, True]
 
 
-def test_the_estimate_includes_what_is_still_to_be_followed(client, source, monkeypatch):
+def test_the_estimate_includes_what_is_still_to_be_followed(own_home, client, source, monkeypatch):
+    cuts._shared_states.cache_clear()  # with the cuts of another test, whole stretches would count
     monkeypatch.setattr("scenivid.ui.api.jobs.estimate", lambda *_: {"seconds": 10.0})
 
     def estimate(**fields):
