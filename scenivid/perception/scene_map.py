@@ -50,6 +50,7 @@ _INKED_SKIN = (0.25, 0.55)
 """The same for a tattoo, which makes the scene model less sure too."""
 _MISTAKEN = [parser.CLOTHES, parser.ANIMAL]
 """What the parser takes tattoos for. Its held things are left out, since brass keys look like ink."""
+_PEOPLE = [SceneClass.SKIN, SceneClass.HAIR, SceneClass.CLOTHES]
 _PRESENT = 0.5
 _SMALL_FIGURE = (0.035, 0.015)
 """The share of the frame over which a figure becomes too small for the scene model."""
@@ -75,6 +76,11 @@ class SceneMap:
         size = map_size(matte_size)
         classes = np.array([resize_linear(one, size) for one in maps[: len(SceneClass)]])
         return cls(classes, np.ones(size, np.float32), maps[SKY_MAPS])
+
+    @property
+    def people(self) -> Plane:
+        """The probability of skin, hair or clothes, [h, w]."""
+        return np.asarray(self.classes[_PEOPLE].sum(0))
 
     @cached_property
     def denied(self) -> Plane:

@@ -198,6 +198,28 @@ def test_the_model_runs_sooner_when_the_flow_has_lost_the_subjects():
     assert len(shot.calls) == 2 and shot.at("people") == 1
 
 
+def test_a_figure_ends_with_its_dissolve_although_the_flow_never_fails():
+    shot = Shot().film(*person(), (THING, SHIRT, CLOTHES, CLOTHES), frames=8)
+    for left in np.linspace(1, 0, 24):
+        kind = CLOTHES if left > 0.4 else BACKGROUND
+        shot.film(*person(), (THING, left * np.array(SHIRT) + (1 - left) * np.array(WALL), kind, kind))
+        assert shot.at("people", (200, 120)) == 1
+        if not 0.2 < left < 0.4:
+            assert shot.at("subjects") == (kind == CLOTHES)
+
+
+@pytest.mark.parametrize(("parsed", "known"), [(BACKGROUND, CLOTHES), (CLOTHES, BACKGROUND)])
+def test_one_model_alone_removes_nobody_at_once(parsed, known):
+    shot = Shot().film(*person(), (THING, SHIRT, CLOTHES, CLOTHES), frames=RATE_HZ)
+    levels = [shot.film(*person(), (THING, SHIRT, parsed, known)).at("people") for _ in range(RATE_HZ)]
+    assert np.abs(np.diff([1, *levels])).max() < 0.3
+
+
+def test_a_suit_that_the_parser_always_misses_costs_no_runs_of_the_model():
+    shot = Shot().film(*person(), (THING, SHIRT, BACKGROUND, CLOTHES), frames=RATE_HZ)
+    assert shot.calls == Shot().film(*person(), frames=RATE_HZ).calls
+
+
 def survey(*shapes):
     return Shot().film(*shapes).stage.state().scene.map.classes
 

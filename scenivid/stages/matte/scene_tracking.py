@@ -4,6 +4,7 @@ Where the flow fails, the map is refilled from nearby pixels of the same colour,
 A wall in the colour of the arm before it shows no such failure, but the flow stretches there.
 A new observation is averaged with what is still trusted, so that no decision pulses with the model's rhythm.
 The maps that the survey of the people has made are observations too, and cost nothing.
+A dissolve of a part of the frame shows no failure either. There, the parser loses people whom the map keeps.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import numpy as np
 from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.motion.entering import Margins
 from scenivid.motion.frame_motion import PlaneMotion
@@ -36,6 +38,11 @@ _MOST_DISTRUST = 0.3
 _LEAST_LOSS = 0.001
 """The share of the subjects, or of their limbs, that may have lost the map before the model runs that early,
 and the share of the frame by which that must be exceeded."""
+_MOST_VANISHED = 0.03
+"""The same for the share of the frame on which the parser has lost the map's people."""
+_SURE_BACKGROUND = (0.85, 0.95)
+_UNCONFIRMED = (0.7, 0.45)
+"""The parser's probability of background, and the map's of people, over which a place is deserted."""
 _REFILLED_TRUST = 0.9
 """The share of its trust that a refilled pixel keeps."""
 _TRAIL = 0.8
@@ -58,6 +65,10 @@ class SceneTrack:
     """The time of the frame that the model saw last."""
     time_s: float = 0.0
     """That of this frame."""
+    least_missed: float = 1.0
+    """The least result of `_measure_missed` since the model saw a frame. The parser may miss a dark suit."""
+    deserted: Plane | None = None
+    """1 where neither model has people, [h, w]. None unless the parser has seen this frame."""
 
     def is_old(self, surveyed: SurveyedMaps) -> bool:
         """Whether the model should see this frame, however little has changed."""
@@ -68,9 +79,17 @@ class SceneTrack:
         """Whether the model should see this frame, for which the parser has found these probabilities."""
         masks = (resize(one, self.map.trust.shape) for one in (1 - parts[BACKGROUND], parts[SKIN]))
         is_lost = any((one * (1 - self.map.trust - _MOST_DISTRUST)).mean() > _LEAST_LOSS for one in masks)
+        is_lost |= self._measure_missed(parts) - self.least_missed > _MOST_VANISHED
         return self.is_old(surveyed) or (
             is_lost and abs(self.time_s - self.observed_s) >= _SHORTEST_INTERVAL_S
         )
+
+    def compare(self, parts: Plane) -> SceneTrack:
+        """Note how well the parser's probabilities for this frame agree with the map."""
+        background = resize(parts[BACKGROUND], self.map.trust.shape)
+        deserted = ramp(background, *_SURE_BACKGROUND) * ramp(self.map.people, *_UNCONFIRMED)
+        least_missed = min(self.least_missed, self._measure_missed(parts))
+        return replace(self, least_missed=least_missed, deserted=deserted)
 
     def recall(self, surveyed: SurveyedMaps, time_s: float, motion: PlaneMotion) -> SceneMap | None:
         """The surveyed map of the next frame, or that of an inbetween before it, moved onto that frame."""
@@ -100,13 +119,17 @@ class SceneTrack:
             planes = lerp(planes, nearby, mismatch)
         trust = planes[-4] * (1 - resize(motion.entered, size)) * np.float32(1 - replaced)
         classes = _drop_trails(planes[:-4], motion.find_uncovered(size))
-        return replace(self, map=SceneMap(classes, trust), image=image, time_s=time_s)
+        return replace(self, map=SceneMap(classes, trust), image=image, time_s=time_s, deserted=None)
 
     def update(self, seen: SceneMap) -> SceneTrack:
         """Add the observation of this frame. In a geometric mean, doubt doesn't overturn certainty."""
         new, old = (np.log(one.classes + np.float32(_LEAST_PROBABILITY)) for one in (seen, self.map))
         odds = np.exp(lerp(new, old, _HISTORY_WEIGHT * self.map.trust))
-        return replace(self, map=replace(seen, classes=odds / odds.sum(0)), observed_s=self.time_s)
+        return SceneTrack(replace(seen, classes=odds / odds.sum(0)), self.image, self.time_s, self.time_s)
+
+    def _measure_missed(self, parts: Plane) -> float:
+        """The share of the frame on which the map has people, and the parser has its background."""
+        return float((self.map.people * resize(parts[BACKGROUND], self.map.trust.shape)).mean())
 
 
 def _drop_trails(classes: Plane, uncovered: Plane) -> Plane:

@@ -156,6 +156,7 @@ class EstimateMatte(Stage):
             classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
         scene = self._renew_scene(source, scene, classes)
         if scene:
+            scene = scene.compare(classes)
             classes = scene.map.restore_tattoos(scene.map.overrule(classes), image)
         return _Observation(matte_planes(classes), faces, scene)
 

@@ -5,6 +5,7 @@ next observation, so it doesn't pulse with the parser. Where the flow fails to e
 moving arm, both are refilled from nearby pixels of the same colour, and the next observation counts more.
 What enters the frame has no history: it is observed early, and takes that observation at once.
 A track with a `Backdrop` also resists the parser's doubts; see `hold`.
+A person whom both models have lost, as after a dissolve of a part of the frame, is removed at once.
 Skin that gets a paint must not trail behind a fast hand, so it is treated like what enters.
 """
 
@@ -48,6 +49,9 @@ _EARLY_OBSERVATIONS = 3
 _FOUND = (0.5, 0.7)
 _FOUND_RADIUS = 2
 """The rise in probability over which they do, and the half width of the smallest such area."""
+_SHOWN = (0.2, 0.5)
+_VANISHED_RADIUS = 4
+"""The same for a person who has vanished. A narrower area is the border of somebody who moves."""
 _TRAIL = (0.1, 0.4)
 """The error of the skin over which it is corrected at once."""
 _BACKGROUND = (0.5, 0.2)
@@ -130,6 +134,8 @@ def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted:
         unseen = np.zeros_like(track.stale) if track.unseen is None else track.unseen
         observed = _snap(observed, track.image)
         at_once = np.maximum(unseen, _find_missed(track, observed)) if track.is_early else unseen
+        if track.scene and track.scene.deserted is not None:
+            at_once = np.maximum(at_once, _find_vanished(Matte(*track.shown), track.scene.deserted))
         if is_painted:
             at_once = np.maximum(at_once, _find_trails(track, observed))
         estimate, backdrop = _estimate(track, observed, at_once)
@@ -141,10 +147,17 @@ def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted:
 
 def _find_missed(track: MatteTrack, observed: Plane) -> Plane:
     """1 on subjects that the earlier observations have missed."""
-    risen = ramp(observed[0] - track.estimate[0], *_FOUND)
-    return np.asarray(
-        cv.dilate(cv.erode(risen, square_kernel(_FOUND_RADIUS)), square_kernel(2 * _FOUND_RADIUS))
-    )
+    return _keep_broad(ramp(observed[0] - track.estimate[0], *_FOUND), _FOUND_RADIUS)
+
+
+def _find_vanished(shown: Matte, deserted: Plane) -> Plane:
+    """1 on and around people who are shown, although neither model finds them."""
+    return _keep_broad(resize_linear(deserted, shown.size) * ramp(shown.people, *_SHOWN), _VANISHED_RADIUS)
+
+
+def _keep_broad(mask: Plane, radius: int) -> Plane:
+    """The areas that have at least this half width, with a margin as wide."""
+    return np.asarray(cv.dilate(cv.erode(mask, square_kernel(radius)), square_kernel(2 * radius)))
 
 
 def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
