@@ -64,6 +64,9 @@ _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
 _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
+_DEEP_BLUE = (0.1, 0.26)
+"""Blue hue over which they are undone on cels. Navy has little luma, so they would raise it like black, and
+double each change of its light."""
 _SATURATION = ByLayer(plain=0.15, background=1.1, cel=0.7, skin=0.0, hair=0.0)
 """Relative gain of saturation. Vivid colours gain less."""
 _GREY_SATURATION = ByLayer(plain=1.0, background=0.4, cel=0.4)
@@ -165,9 +168,9 @@ def relight(
 
     `shadow` is the lightness that shadows have taken.
     """
-    people = _find_people(hue, layers)
-    window = FieldWindow.around(people, 1).for_double(luma)
-    luma = window.paste(_restore_people(*window.crop((luma, people)), light.levels.weaken(amount)), luma)
+    spared = _find_spared(hue, layers)
+    window = FieldWindow.around(spared, 1).for_double(luma)
+    luma = window.paste(_undo_levels(*window.crop((luma, spared)), light.levels.weaken(amount)), luma)
     small = shrink(luma)
     lights = dilate(shrink(small), _FEATURE)
     surroundings = erode(lights, _FEATURE)
@@ -178,12 +181,13 @@ def relight(
 
 
 @pointwise
-def _find_people(hue: Hue, layers: Layers) -> Field:
-    return maximum(hue.warmth * _SPARED.at(layers), layers.skin + layers.hair)
+def _find_spared(hue: Hue, layers: Layers) -> Field:
+    navy = layers.cel * ramp(hue.blue, *_DEEP_BLUE)
+    return maximum(maximum(hue.warmth * _SPARED.at(layers), navy), layers.skin + layers.hair)
 
 
 @pointwise
-def _restore_people(luma: Field, share: Field, levels: Levels) -> Field:
+def _undo_levels(luma: Field, share: Field, levels: Levels) -> Field:
     return lerp(luma, levels.undo(luma), share)
 
 

@@ -5,7 +5,8 @@ The levels are a line in the log odds of the luma, so black and white stay where
 
     log odds′ = slope · log odds + offset
 
-They apply to the whole frame, since a coarse matte would leave halos. `lighting` undoes them on skin.
+They apply to the whole frame, since a coarse matte would leave halos. `lighting` undoes them on skin,
+hair and deep blue clothes.
 """
 
 from __future__ import annotations

@@ -1,5 +1,6 @@
 """The light and the colours of figures: the key light, greys, and the shade of white clothes."""
 
+from dataclasses import replace
 from functools import cache
 
 import cv2
@@ -10,6 +11,7 @@ from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import meter
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.anime.drawing.tone import Levels, set_levels
 from scenivid.styles.zoo import load_style
 
 SIZE = (256, 384)
@@ -19,7 +21,7 @@ OLIVE_SHADE = (0.42, 0.41, 0.35)
 DARK_SKIN = (0.17, 0.12, 0.1)
 
 
-def render(*parts, room=0.65, people=1.0, skin=None, paints=None, has_matte=True):
+def render(*parts, room=0.65, people=1.0, skin=None, paints=None, has_matte=True, levels=None):
     """Draw a figure of (area, colour) parts, as the model's output, and return CIELAB, [H, W, 3]."""
     image = np.full((*SIZE, 3), room * np.float32([1.08, 1, 0.9]))
     matte = np.zeros((3, *SIZE), np.float32)
@@ -29,6 +31,8 @@ def render(*parts, room=0.65, people=1.0, skin=None, paints=None, has_matte=True
         matte[1][skin] = 1
     rgb = np.ascontiguousarray(image.transpose(2, 0, 1))
     light, options = meter(rgb, automatic=False).light, DrawingOptions()
+    if levels:
+        light, rgb = replace(light, levels=levels), set_levels(rgb, levels)
     drawing = Drawing.from_rgb(np.concatenate([rgb, 0 * rgb[:1]]))
     analysis = analyse(drawing, light, options, matte, people=people)
     return to_lab(draw(analysis, light, options, SIZE, paints=paints).rgb().transpose(1, 2, 0))
@@ -151,6 +155,15 @@ def test_navy_stays_navy_in_the_shade():
         chroma(median(render((WHOLE, one)), WHOLE)) / chroma(to_lab(one)) for one in (navy, navy / 2)
     )
     assert shaded > lit > 1
+
+
+def test_the_levels_of_a_dark_room_do_not_turn_navy_into_bright_blue():
+    one = np.ones((1, 1, 1), np.float32)
+    levels = Levels(1.1 * one, one, 0 * one, 0 * one)
+    navy, grey = (0.09, 0.22, 0.42), (0.2, 0.2, 0.2)
+    for colour, least, most in (navy, -4, 4), (grey, 15, 30):
+        plain, raised = (median(render((WHOLE, colour), levels=one), WHOLE) for one in (None, levels))
+        assert least < raised[0] - plain[0] < most
 
 
 def test_a_shadow_begins_faint_and_reaches_its_full_depth_gradually():
