@@ -29,7 +29,7 @@ from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.appearance import CUES, Appearance
 from scenivid.perception.faces.colours import colour_estimator
-from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
+from scenivid.perception.faces.facial_hair import FacialHair, average_facial_hair, update_facial_hair
 from scenivid.perception.faces.glasses import Rims, update_rims
 from scenivid.perception.faces.look_cues import TRAITS, read_cues
 from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
@@ -307,6 +307,6 @@ def _average(views: Sequence[FaceView]) -> Role:
     return Role(
         complexion,
         replace(mean, lipstick=float(mean.lipstick > _LIPSTICK)),
-        average_leaves(facial_hair, weights * bearded),
+        average_facial_hair(facial_hair, weights * bearded),
         average_leaves(rims, weights * bespectacled),
     )

@@ -7,6 +7,7 @@ Lists of integers are mesh points, lengths are in head units, and a pair of thre
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -14,7 +15,7 @@ import numpy as np
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.trees import blend_leaves
+from scenivid.imaging.trees import average_leaves, blend_leaves
 from scenivid.perception.faces.accessory_model import Cut, classify_cut
 from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
@@ -168,6 +169,13 @@ def update_facial_hair(
     views = min((1 - replaced) * before.views + weight, 1 / _RATE)
     share = max(weight / views if views else 1, replaced)
     return replace(blend_leaves(before, seen, share), views=views)
+
+
+def average_facial_hair(views: Sequence[FacialHair], weights: Array) -> FacialHair:
+    """The mean of the views that have the commonest cut. A mean of two cuts would show neither."""
+    cuts = np.array([view.cut for view in views])
+    commonest = max(cuts, key=lambda cut: weights[cuts == cut].sum())
+    return average_leaves(views, weights * (cuts == commonest))
 
 
 def _measure(head: Head, cut: str, views: float) -> FacialHair:
