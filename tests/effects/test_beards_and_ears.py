@@ -173,3 +173,12 @@ def test_a_face_that_gets_paint_but_no_features_gives_a_note(studio):
     draw(studio, scene := studio.scene(Actor(presence=-20)))
     assert not np.array_equal(scene.result.luma, scene.source.luma)
     assert scene.outcomes.notes[0].startswith("No face was drawn")
+
+
+def test_a_few_views_of_a_tuft_do_not_shrink_a_full_beard():
+    heights = np.full(11, 0.6)
+    full = facial_hair.FacialHair(heights, heights, 0, 1, 1, 1, np.full(3, 0.4), 0, 0, views=1)
+    tuft = replace(full, heights=0 * heights, stubble=0 * heights, tuft=1.0)
+    mean = facial_hair.average_facial_hair([tuft, full, full], np.array([1.5, 1, 1]))
+    assert mean.tuft == 0 and np.allclose(mean.heights, heights)
+    assert facial_hair.average_facial_hair([tuft, full, full], np.array([3, 1, 1])).cut == "goatee"
