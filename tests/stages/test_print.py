@@ -148,6 +148,16 @@ def test_a_face_that_appears_in_print_is_spared_at_once(found_by):
     assert not show(stage, frame)[face > 0].any()
 
 
+def test_print_does_not_return_where_a_face_was_found_once():
+    searches = []
+    stage = FollowPrint(lambda source, tiles: searches.append(tiles) or [MIDDLE] * (len(searches) == 1))
+    for number in range(16):
+        frame = make_frame(number, SURE)
+        frame.source.array[:] = 255 - frame.source.array if number % 2 else frame.source.array
+        assert not show(stage, frame)[16, 12:20].any()
+    assert len(searches) == 16
+
+
 def test_a_printed_face_that_moves_stays_spared_without_another_search():
     searches = []
     stage = FollowPrint(lambda source, tiles: searches.append(tiles) or [MIDDLE])

@@ -139,7 +139,8 @@ class FollowPrint(Stage):
         searched = cv.resize(cv.dilate((shown > 0).view(np.uint8), _NEAR), size[::-1])
         if before is not None and motion is not None:
             before = _carry_search(before, motion)
-        return search_overlays(before, searched, read_luma(source, size), partial(self.face_finder, source))
+        found = search_overlays(before, searched, read_luma(source, size), partial(self.face_finder, source))
+        return replace(found, misses=(0,) * len(found.faces))  # print would blink with a doubtful face
 
 
 def _remove_captions(seen: Plane | None, overlays: Overlays | None) -> Plane | None:
