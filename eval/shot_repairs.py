@@ -4,6 +4,8 @@
 
 The clips' beginnings are joined into an edit, and repeated as often as necessary. Each interface renders that
 edit whole, and then updates it: first with another exposure in the middle shot, and then without a change.
+With --face, it is instead updated with that face of the middle shot as somebody else, and then with a dot
+that is painted on that shot.
 With --objects, it is instead updated with each of these values of --object in turn, where '' stands for none.
 Only the first interface follows the thing; the others find its mattes in the cache.
 
@@ -26,13 +28,14 @@ from itertools import cycle
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
-from urllib.request import urlopen
+from urllib.request import Request, urlopen
 from uuid import uuid4
 
 import imageio_ffmpeg
 import psutil
 import tomli_w
 from benchmarks.clips import RATE_HZ
+from PIL import Image
 from programs import Program
 
 import scenivid
@@ -47,7 +50,7 @@ class Usage:
 
 
 Options = dict[str, Any]
-"""`shots` and `object`, as Python takes them."""
+"""`shots`, `object` and `character`, as Python takes them."""
 Render = Callable[[Options], Usage]
 """Updates an interface's output."""
 
@@ -55,7 +58,7 @@ Render = Callable[[Options], Usage]
 def join_edit(shots: list[Path], seconds: int, width: int, rate_hz: int, folder: Path) -> Path:
     """The edit is upright. Its metadata is unique, so that nothing about it is cached."""
     ffmpeg = [imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", "-v", "error", "-y"]
-    size = f"{width}:{width * 8 // 9 * 2}"
+    size = f"{width}:{_height_of(width)}"
     fill = f"fps={rate_hz},scale={size}:force_original_aspect_ratio=increase,crop={size},setsar=1"
     cut = "-vf", f"{fill},format=yuv420p", "-frames:v", str(seconds * rate_hz), "-an"
     names = {clip: f"{number}.mp4" for number, clip in enumerate(dict.fromkeys(shots))}
@@ -80,7 +83,7 @@ def through_command(edit: Path, style: str) -> Iterator[Render]:
 
     def render(options: Options) -> Usage:
         words = ["-m", "scenivid", "stylize", "{source}", "{result}", "--style", style, "--update"]
-        words += [f"--object={value}" for value in options.get("object", ())]
+        words += [f"--{name}={value}" for name in ("object", "character") for value in options.get(name, ())]
         if entries := options.get("shots"):
             file.write_text(tomli_w.dumps({"shot": entries}), encoding="utf-8")
             words += "--shots", str(file)
@@ -106,13 +109,22 @@ def through_api(edit: Path, style: str) -> Iterator[Render]:
     options = "--port", "0", "--no-open", "--home", str(home), "--folder", str(edit.parent)
     command = [sys.executable, "-m", "scenivid", "ui", *options]
 
-    def request(route: str, **fields: Any) -> Any:
+    def request(route: str, file: Path | None = None, **fields: Any) -> Any:
         url = (home / "address").read_text(encoding="utf-8").strip() + route
-        with urlopen(url, json.dumps(fields).encode() if fields else None) as response:
+        body = file.read_bytes() if file else json.dumps(fields).encode() if fields else None
+        with urlopen(Request(url, body, method="PUT" if file else None)) as response:
             return json.load(response)
+
+    def upload_keyframe(entry: dict[str, Any]) -> dict[str, Any]:
+        if "painted" not in entry:
+            return entry
+        path, time_s = entry["painted"].rsplit("@", 1)
+        return entry | {"painted": f"{request('api/uploads/dot.png', Path(path))['name']}@{time_s}"}
 
     def render(options: Options) -> Usage:
         began, peak_mb = _count_cpu_s(server), 0.0
+        if "shots" in options:
+            options = options | {"shots": list(map(upload_keyframe, options["shots"]))}
         job = request("api/jobs", source=str(edit), style=style, **options)
         while job["state"] in ("queued", "running"):
             time.sleep(_POLL_S)
@@ -147,6 +159,26 @@ def _read_peak_mb(process: psutil.Process) -> float:
     return 0.0
 
 
+def list_steps(options: argparse.Namespace, folder: Path) -> list[tuple[str, Options]]:
+    """The title and the options of each update."""
+    if options.objects:
+        return [(value or "None", {"object": [value] if value else []}) for value in options.objects]
+    time_s = (options.shots // 2 + 0.5) * options.seconds
+    if not options.face:
+        repair = {"shots": [{"at": time_s, "exposure": 0.5}]}
+        return [("One shot", repair), ("Unchanged", repair)]
+    layer = Image.new("RGBA", (options.width, _height_of(options.width)))
+    layer.paste("red", (8, 8, 24, 24))
+    layer.save(folder / "dot.png")
+    named: Options = {"character": [f"{options.face}@{time_s}:is=other"]}
+    retouch = {"at": time_s, "painted": f"{folder / 'dot.png'}@{time_s}"}
+    return [("Somebody else", named), ("Retouched", named | {"shots": [retouch]})]
+
+
+def _height_of(width: int) -> int:
+    return width * 8 // 9 * 2
+
+
 INTERFACES = {"command": through_command, "python": through_python, "api": through_api}
 
 
@@ -159,14 +191,12 @@ def main() -> None:
     parser.add_argument("--width", type=int, default=240)
     parser.add_argument("--rate", type=int, default=RATE_HZ, help="frames per second")
     parser.add_argument("--objects", nargs="+", metavar="VALUE")
+    parser.add_argument("--face", metavar="X,Y", help="a point on a face in the middle of the middle shot")
     parser.add_argument("--style", default="anime")
     parser.add_argument("--through", nargs="+", choices=INTERFACES, default=INTERFACES)
     options = parser.parse_args()
-    repair = [{"at": (options.shots // 2 + 0.5) * options.seconds, "exposure": 0.5}]
-    steps = [("Whole", {}), ("One shot", {"shots": repair}), ("Unchanged", {"shots": repair})]
-    if options.objects:
-        steps[1:] = [(value or "None", {"object": [value] if value else []}) for value in options.objects]
     with TemporaryDirectory() as folder:
+        steps = [("Whole", {}), *list_steps(options, Path(folder))]
         shots = list_shots(options.clips, options.shots, options.period)
         edit = join_edit(shots, options.seconds, options.width, options.rate, Path(folder))
         listing = Program((sys.executable, "-m", "scenivid", "shots", "{source}")).used(edit)
