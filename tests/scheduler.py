@@ -16,10 +16,15 @@ LONGEST = [
     "shots",
     "batch",
     "learn",
+    "run",
+    "style",
     "styles",
     "cli",
+    "objects",
     "weights",
     "cluster",
+    "evaluation",
+    "jit",
 ]
 """These folders start first, so that no core is idle at the end."""
 

@@ -13,8 +13,6 @@ WORKER_BYTES = 3 * 10**9
 """The memory that a worker may need."""
 MAX_WORKERS = 8
 """More would only wait for the longest folder."""
-WORKERS_PER_QUICK_WORKER = 3
-"""The quick tier is a third of `make test`."""
 
 
 def pytest_xdist_auto_num_workers(config):
@@ -24,9 +22,9 @@ def pytest_xdist_auto_num_workers(config):
     if names_tests(config) and not (len(chosen) > 1 or (chosen and has_folder)):
         return 0
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    spare = len(
-        selected_tiers(config) & {"quick", "slow"}
-    )  # the first ends early, and the second often waits
+    tiers = selected_tiers(config)
+    # The quick tier's workers and the others can't take over from each other, and slow tests often wait.
+    spare = 2 if tiers > {"quick"} else len(tiers & {"quick", "slow"})
     return max(2, min(cores + spare, MAX_WORKERS, psutil.virtual_memory().available // WORKER_BYTES))
 
 
@@ -83,5 +81,5 @@ def _divide(tiers, workers):
     others = tiers - {"quick"}
     if workers == 1 or others in (tiers, set()):
         return [tiers] * workers
-    quick = max(1, workers // WORKERS_PER_QUICK_WORKER)
+    quick = max(1, workers // (3 if "slow" in tiers else 2))  # it is half of `make test`
     return [{"quick"}] * quick + [others] * (workers - quick)
