@@ -9,7 +9,7 @@ NODE_MODULES := web/node_modules/.package-lock.json
 PIP := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 INSTALL := $(PIP) --editable
 
-.PHONY: demo check test test-slow test-all quick references slow-marks lint type docs front-end web gpu clean
+.PHONY: demo check test test-slow test-all test-front-ends quick references slow-marks lint type docs front-end web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -35,6 +35,10 @@ test-slow: $(READY)
 
 test-all: $(READY)
 	$(RUN_TESTS) --tier end-to-end --tier quick --tier torch --tier slow
+
+# Runs the browser tests of the front ends that have changed, and records their pass, so that CI needn't repeat them.
+test-front-ends: $(READY)
+	PYTHONDONTWRITEBYTECODE= $(BIN)/python tests/front_ends.py
 
 # Renders the reference videos again, after an intended change of the picture.
 references: $(READY)

@@ -30,7 +30,7 @@ from warm_up import KERNELS, warm_up
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 
-pytest_plugins = ["tiers", "skips", "workers"]
+pytest_plugins = ["front_ends", "tiers", "skips", "workers"]
 os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
 os.environ["XDG_STATE_HOME"] = str(KERNELS.parent / "state")  # every run leaves a record there
 

@@ -11,6 +11,7 @@ import tomllib
 from collections import Counter
 from pathlib import Path
 
+import front_ends
 import pytest
 from durations import ALWAYS_QUICK, Record, select_slow
 
@@ -46,6 +47,19 @@ def test_future(): warn("the default will change", FutureWarning)
 def test_other_category(): warn("Note:\\nthis is deprecated")
 def test_overflow(): warn("overflow", RuntimeWarning)
 """
+BROWSER_TESTS = """
+import os, pytest
+
+pytestmark = pytest.mark.slow
+
+@pytest.fixture
+def browser(): pass
+@pytest.fixture
+def built(): pass
+
+def test_page(browser, built): exec(os.environ.get("BROWSER_TEST", ""))
+def test_server(): pass
+"""
 
 
 def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int, str]:
@@ -53,14 +67,14 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
     support = {
         "../pytest.ini": "[pytest]\naddopts = -q -p xdist.plugin -n auto --maxprocesses 2\n"
         "markers =\n slow\n torch",
-        "conftest.py": "pytest_plugins = ['tiers', 'skips', 'workers']",
+        "conftest.py": "pytest_plugins = ['front_ends', 'tiers', 'skips', 'workers']",
         "torch.py": "",
         "slow_tests.txt": "tests/a/test_a.py::test_listed\ntests/test_gone.py::test_gone",
     }
     for name, text in (support | files).items():
         (root / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
         (root / "tests" / name).write_text(text)
-    for name in "workers.py", "scheduler.py", "tiers.py", "durations.py", "skips.py":
+    for name in "workers.py", "scheduler.py", "tiers.py", "durations.py", "skips.py", "front_ends.py":
         shutil.copy(TESTS / name, root / "tests")
     command = [sys.executable, "-m", "pytest", *arguments]
     environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
@@ -118,6 +132,38 @@ def test_a_deprecation_in_a_dependency_fails_only_with_the_option_of_ci(tmp_path
 def test_a_run_without_tests_fails(tmp_path):
     status, _ = _run_suite(tmp_path, {"a/test_a.py": "import torch"}, "--quick")
     assert status == pytest.ExitCode.NO_TESTS_COLLECTED
+
+
+@pytest.mark.slow
+def test_browser_tests_are_left_out_only_after_a_complete_pass_with_the_same_files(tmp_path):
+    files = {"ui/test_ui.py": BROWSER_TESTS, "web/test_web.py": BROWSER_TESTS, "../.gitignore": "*.pyc"}
+    files["../pytest.ini"] = "[pytest]\naddopts = -q -p xdist.plugin -n0\nmarkers = slow"
+
+    def run_ci():
+        return _run_suite(tmp_path, files, "--tier=slow", "--changed-front-ends")[1]
+
+    def record(code=""):
+        environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "BROWSER_TEST": code}
+        subprocess.run([sys.executable, "tests/front_ends.py"], cwd=tmp_path, env=environment)
+        return (tmp_path / "tests" / "front_ends.json").exists()
+
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    assert "4 passed in" in run_ci()
+    assert not record("assert False")
+    assert not record("pytest.skip('needs the face models')")
+    assert not record("open('constraints.txt', 'w').close()")
+    assert record()
+    assert "2 passed, 2 deselected" in (output := run_ci()) and output.count("NOT RUN") == 2
+    files["../scenivid/ui/new.py"] = ""
+    assert "3 passed, 1 deselected" in run_ci()
+    (tmp_path / ".git").rename(tmp_path / "no git")
+    assert "4 passed in" in run_ci()
+
+
+def test_the_sources_of_each_front_end_exist():
+    own = (path for one in front_ends.FRONT_ENDS.values() for path in (one.folder, *one.sources))
+    paths = *own, *front_ends._COMMON_SOURCES, front_ends.ALWAYS_RUN
+    assert [path for path in paths if not any(front_ends.ROOT.glob(path))] == []
 
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows reports no times of child processes")
