@@ -41,10 +41,9 @@ class _PinnedArray(np.ndarray):
 class _Thread(threading.local):
     stream: Stream | None = None
     """None while the simulation isn't active in this thread."""
-    requested: bool | None = None
-    """Whether the current call's `device` argument names the device; None if it has none."""
-    implied = False
-    """Whether the current call has an argument on the device, so that its temporaries are there too."""
+    placement: tuple[bool | None, bool] = None, False
+    """Whether the current call's `device` argument names the device, None if it has none; and whether the
+    call has an argument on the device, so that its temporaries are there too."""
 
 
 class _Dispatch(TorchDispatchMode):
@@ -76,6 +75,8 @@ class SimulatedCuda(TorchFunctionMode):
         super().__init__()
         self.device = torch.device("cuda", int(shapes_only))  # so that no empty constant is cached for data
         self.capability = capability
+        self._attributes = {"device": self.device, "is_cuda": True, "is_cpu": False}
+        """What a tensor on the device claims."""
         self.streams: list[Stream] = []
         self.async_uploads = self.async_downloads = 0
         self.waits = 0
@@ -119,13 +120,13 @@ class SimulatedCuda(TorchFunctionMode):
                     buffer_of(target).write = None
 
     def __torch_function__(self, func, types, args=(), kwargs=None):
-        name, kwargs = getattr(func, "__name__", ""), dict(kwargs or {})
+        name = getattr(func, "__name__", "")
         if name == "__get__":
-            fake = {"device": self.device, "is_cuda": True, "is_cpu": False}
-            attribute = getattr(func.__self__, "__name__", "")
+            fake, attribute = self._attributes, getattr(func.__self__, "__name__", "")
             return fake[attribute] if attribute in fake and is_on_device(args[0]) else func(*args)
-        if special := getattr(self, f"_op_{name}", None):
-            return special(*args, **kwargs)
+        kwargs = dict(kwargs) if kwargs else {}
+        if special := _SPECIAL.get(name):
+            return special(self, *args, **kwargs)
         requested = None
         if kwargs.get("device") is not None:
             requested = torch.device(kwargs["device"]).type == "cuda"
@@ -134,8 +135,7 @@ class SimulatedCuda(TorchFunctionMode):
         pinned = kwargs.pop("pin_memory", False)
         if name in _FROM_DATA and (requested or implied):
             return self._op_to(func(*args, **kwargs), "cpu" if requested is False else self.device)
-        with self._placing(requested, implied):
-            result = func(*args, **kwargs)
+        result = self._call_placed(requested, implied, func, args, kwargs)
         if pinned:
             buffer_of(result).pinned = True
         return result
@@ -184,45 +184,44 @@ class SimulatedCuda(TorchFunctionMode):
         options = {"dtype": dtype or tensor.dtype, "memory_format": layout or torch.preserve_format}
         if to_device == is_on_device(tensor):
             return tensor.to(device=None if to_device else device, copy=copy, **options)
-        with self._placing(to_device):
-            target = torch.empty_like(tensor, **options)
+        target = self._call_placed(to_device, False, torch.empty_like, (tensor,), options)
         return target.copy_(tensor, non_blocking)
 
-    @contextmanager
-    def _placing(self, requested, implied=False):
+    def _call_placed(self, requested, implied, func, args, kwargs):
         local = self._local
-        outer = local.requested, local.implied
-        local.requested, local.implied = requested, implied
+        outer, local.placement = local.placement, (requested, implied)
         try:
-            yield
+            return func(*args, **kwargs)
         finally:
-            local.requested, local.implied = outer
+            local.placement = outer
 
     def _dispatch(self, func, args, kwargs):
-        name, local = func._opname, self._local
+        """This runs thousands of times for a frame, so it looks each buffer up only once."""
+        name, (requested, implied) = func._opname, self._local.placement
         inputs = tensors_in((*args, *kwargs.values()))
-        on_device = local.requested
+        buffers = list(map(buffer_of, inputs))
+        places = {buffer.memory is not None for buffer in buffers}
+        on_device = requested
         if on_device is None:
-            on_device = any(map(is_on_device, inputs)) if inputs else local.implied
-        if name == "copy_" and len(set(map(is_on_device, inputs))) > 1:
+            on_device = True in places if inputs else implied
+        if name == "copy_" and len(places) > 1:
             return self._transfer(*args, **kwargs)
         if name in _SCALARS and on_device:
-            self._read(inputs)
-            self.synchronize(local.stream.clock)
+            self._read(buffers)
+            self.synchronize(self._local.stream.clock)
             return True if self._shapes_only else func(*args, **kwargs)
         run = run_with_shapes if self._shapes_only else run_with_data
         result = run(func, args, kwargs) if on_device else func(*args, **kwargs)
-        known = set(map(buffer_of, inputs))
-        created = [tensor for tensor in tensors_in([result]) if buffer_of(tensor) not in known]
+        created = [tensor for tensor in tensors_in([result]) if buffer_of(tensor) not in buffers]
         changed = tensors_in([kwargs.get("out", args[0])]) if func._schema.is_mutable else []
         if not (created or changed) or name == "set_":  # views and queries of shapes touch no data
             return result
-        self._read(inputs)
+        self._read(buffers)
         if on_device:
-            operands = tensors_in((args[0], *args[2:])) if name in _INDEXING else inputs
-            placed = [*changed, *(tensor for tensor in operands if tensor.dim())]
-            if local.requested is None and not all(map(is_on_device, placed)):
-                raise DeviceError(f"{name} mixes tensors on the host and on the device")
+            if requested is None and False in places:
+                operands = tensors_in((args[0], *args[2:])) if name in _INDEXING else inputs
+                if not all(map(is_on_device, (*changed, *(tensor for tensor in operands if tensor.dim())))):
+                    raise DeviceError(f"{name} mixes tensors on the host and on the device")
             check_limits(name, args, inputs, created, self.capability)
             for tensor in created + changed:
                 self._write(tensor)
@@ -232,7 +231,7 @@ class SimulatedCuda(TorchFunctionMode):
         is_upload, stream = is_on_device(target), self._local.stream
         if non_blocking and not buffer_of(source if is_upload else target).pinned:
             raise DeviceError("an asynchronous copy needs pinned memory")
-        self._read([source])
+        self._read([buffer_of(source)])
         if is_upload:
             self.async_uploads += non_blocking
             self._write(target if self._shapes_only else target.copy_(source))
@@ -246,9 +245,9 @@ class SimulatedCuda(TorchFunctionMode):
             self.synchronize(stream.clock)
         return target
 
-    def _read(self, tensors):
+    def _read(self, buffers):
         stream = self._local.stream
-        for buffer in map(buffer_of, tensors):
+        for buffer in buffers:
             if buffer.memory is None and buffer.write is not None:
                 raise DeviceError("the host reads a download before its event")
             if buffer.memory is not self.memory:  # on the host, or a cached constant of an earlier test
@@ -261,7 +260,8 @@ class SimulatedCuda(TorchFunctionMode):
 
     def _write(self, tensor):
         stream = self._local.stream
-        buffer = buffer_of(tensor) if is_on_device(tensor) else self.memory.allocate(tensor, stream)
+        if (buffer := buffer_of(tensor)).memory is None:
+            self.memory.allocate(buffer, tensor.untyped_storage().nbytes(), stream)
         buffer.write = stream.tick()
 
     def _new_stream(self, device):
@@ -336,6 +336,10 @@ class SimulatedCuda(TorchFunctionMode):
             start(thread)
 
         monkeypatch.setattr(threading.Thread, "start", start_in_simulation)
+
+
+_SPECIAL = {name[4:]: method for name, method in vars(SimulatedCuda).items() if name.startswith("_op_")}
+"""The methods that replace functions of torch, by the function's name."""
 
 
 @contextmanager

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import torch
 
 from simulated_cuda.streams import DeviceError
@@ -48,19 +50,26 @@ _WITH_UINT16 = ("to", "_to_copy", "copy_", "clone", "contiguous", "cat", "empty"
 def check_limits(name, args, inputs, outputs, capability):
     """Raise a DeviceError if the ATen operation `name` exceeds a limit."""
     dtypes = {tensor.dtype for tensor in inputs}
+    if torch.uint16 in dtypes and not name.startswith(_WITH_UINT16):
+        raise DeviceError(f"{name} is not implemented for uint16")
+    if not _has_own_limits(name):
+        return
     if name.startswith("grid_sampler") and not name.endswith("backward"):
         _check_sampler(*args)
     if name.startswith(_INDEXED_IN_32_BITS) and max(map(torch.numel, inputs + outputs)) > _MAX_ELEMENTS:
         raise DeviceError(f"{name} needs more than 32-bit indices")
     if name.startswith(_WITHOUT_HALF) and dtypes.intersection(HALF):
         raise DeviceError(f"{name} is not implemented for half precision")
-    if torch.uint16 in dtypes and not name.startswith(_WITH_UINT16):
-        raise DeviceError(f"{name} is not implemented for uint16")
     if name.startswith(PRODUCTS):
         if len(dtypes) > 1 or not inputs[0].is_floating_point():
             raise DeviceError(f"{name} needs floats of one type, and got {dtypes}")
         if torch.bfloat16 in dtypes and capability < AMPERE:
             raise DeviceError(f"{name} in bf16 is only emulated on this GPU")
+
+
+@cache
+def _has_own_limits(name):
+    return name.startswith((*_INDEXED_IN_32_BITS, *_WITHOUT_HALF, *PRODUCTS))
 
 
 def _check_sampler(image, grid, interpolation, padding, align_corners):

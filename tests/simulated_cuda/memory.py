@@ -15,7 +15,7 @@ _BLOCK = 512
 """PyTorch's allocator rounds each size up to a multiple of this, in bytes."""
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class Buffer:
     """A tensor's storage. It lives as long as the storage does."""
 
@@ -47,17 +47,15 @@ class Memory:
         self._host = host
         self._lock = threading.RLock()
 
-    def allocate(self, tensor: Tensor, stream: Stream) -> Buffer:
+    def allocate(self, buffer: Buffer, nbytes: int, stream: Stream) -> None:
         """Move a tensor's storage to the device."""
-        size = -(-tensor.untyped_storage().nbytes() // _BLOCK) * _BLOCK
+        size = -(-nbytes // _BLOCK) * _BLOCK
         with self._lock:
             if self.live + size > self.capacity:
                 raise torch.OutOfMemoryError(f"CUDA out of memory. Tried to allocate {size / 2**20:.2f} MiB.")
             self.live += size
             self.peak = max(self.peak, self.live)
-        buffer = buffer_of(tensor)
         buffer.memory, buffer.size, buffer.users = self, size, {stream}
-        return buffer
 
     def free(self, buffer: Buffer) -> None:
         with self._lock:
@@ -70,7 +68,7 @@ class Memory:
 
 
 def buffer_of(tensor: Tensor) -> Buffer:
-    attributes = vars(tensor.untyped_storage())
+    attributes = tensor.untyped_storage().__dict__
     return attributes.get("simulated") or attributes.setdefault("simulated", Buffer())
 
 
