@@ -138,8 +138,9 @@ def _reuse_memory() -> Iterator[None]:
 
 @pytest.fixture(scope="module", autouse=True)
 def _share_networks(request: pytest.FixtureRequest) -> Iterator[None]:
-    """The tests of the models themselves compile and run their own networks."""
-    with nullcontext() if request.path.parent.name in ("styles", "perception") else share_networks():
+    """The tests of the models themselves compile and run their own networks, and estimate every flow."""
+    is_own = request.path.parent.name in ("styles", "perception", "motion")
+    with nullcontext() if is_own else share_networks():
         yield
 
 

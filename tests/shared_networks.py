@@ -1,7 +1,8 @@
 """Keeps compiled networks and their results between the runs of a process.
 
 On small clips, compiling a style costs more than running it. The networks of perception cost the same at any
-size, and they see the same images again and again, since shots are stills and runs are compared.
+size. They and the optical flow see the same images again and again, since shots are stills and runs are
+compared.
 """
 
 import hashlib
@@ -12,6 +13,9 @@ from copy import deepcopy
 from functools import lru_cache
 from unittest.mock import patch
 
+from scenivid.motion.dis import Dis
+from scenivid.perception.faces.head_network import HeadNetwork
+from scenivid.perception.overlays import CompiledOverlayNetwork
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.scene_graph import SceneRequest
 from scenivid.perception.segmenter import Segmenter
@@ -23,6 +27,8 @@ _MAX_SEGMENTERS = 12
 """Each takes about 50 MB."""
 _MAX_RESULTS = 400
 """Of each kind of network. The largest take about 1 MB."""
+_MAX_FLOW_PIXELS = 2**17
+"""Larger flows would take more than that."""
 
 
 def remember(method, identify):
@@ -34,7 +40,7 @@ def remember(method, identify):
 
     def call(*arguments):
         *others, image = arguments
-        result = slot(identify(*others), image.shape, image.dtype, hashlib.sha1(image.tobytes()).digest())
+        result = slot(identify(*others), _identify_image(image))
         if not result:
             result.append(method(*arguments))
         return deepcopy(result[0])
@@ -42,10 +48,18 @@ def remember(method, identify):
     return call
 
 
+def _identify_image(image):
+    return image.shape, image.dtype, hash(image.tobytes())  # 64 bits, in a quarter of the time of SHA-1
+
+
 _compile_segmenter = lru_cache(_MAX_SEGMENTERS)(Segmenter._compile)
 _segment = remember(Segmenter.predict, weakref.ref)
 _classify_scene = remember(SceneRequest.__call__, weakref.ref)
 _run_people_model = remember(PeopleModels._run, lambda models, name: models.files[name])
+_describe_head = remember(HeadNetwork.__call__, weakref.ref)
+_find_lettering = remember(CompiledOverlayNetwork.__call__, weakref.ref)
+_estimate_flow = Dis.between
+_recall_flow = remember(Dis.between, lambda dis, first: (dis._effort, _identify_image(first)))
 
 
 @contextmanager
@@ -57,8 +71,15 @@ def share_networks():
         patch.object(Segmenter, "predict", _segment),
         patch.object(SceneRequest, "__call__", _classify_scene),
         patch.object(PeopleModels, "_run", _run_people_model),
+        patch.object(HeadNetwork, "__call__", _describe_head),
+        patch.object(CompiledOverlayNetwork, "__call__", _find_lettering),
+        patch.object(Dis, "between", _find_flow),
     ):
         yield
+
+
+def _find_flow(dis, first, second):
+    return (_recall_flow if first.size <= _MAX_FLOW_PIXELS else _estimate_flow)(dis, first, second)
 
 
 def _compile_style(model, size, threads, tile=None):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import urllib.error
 import urllib.request
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ from torchvision.models.optical_flow import raft_small
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.motion import raft
-from scenivid.motion.dis import Dis
+from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import open_estimator
 from scenivid.weights import catalogue, download
 
@@ -63,6 +64,17 @@ def test_pairs_searched_together_give_the_flow_that_each_gives_alone() -> None:
     alone = [Dis().both(now[at : at + 1], before[at : at + 1]) for at in range(4)]
     for together, fields in zip(Dis().both(now, before), zip(*alone, strict=True), strict=True):
         assert torch.equal(together, torch.cat(fields))
+
+
+@pytest.mark.parametrize("effort", Effort)
+@pytest.mark.parametrize("size", [(18, 24), (32, 48), (48, 64), (64, 96), (108, 192)])
+def test_a_flow_does_not_depend_on_those_before_it(effort: Effort, size: tuple[int, int]) -> None:
+    """Resumed runs rely on this. Their tests can't show it, since they remember each flow."""
+    noise = np.random.default_rng(0).integers(0, 256, (size[0], size[1] + 6), np.uint8)
+    frames = [cv2.blur(noise, (3, 3))[:, left : left + size[1]] for left in (0, 1, 3, 6)]
+    used = Dis(effort)
+    for pair in pairwise(frames):
+        assert np.array_equal(used.between(*pair), Dis(effort).between(*pair))
 
 
 def test_the_addresses_of_published_weights_are_torchvisions() -> None:
