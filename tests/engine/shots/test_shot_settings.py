@@ -29,6 +29,12 @@ def video(tmp_path):
     return make_video(tmp_path / "in.mp4")
 
 
+@pytest.fixture(scope="module")
+def plain(tmp_path_factory):
+    """The frames of a run without entries."""
+    return render(make_video(tmp_path_factory.mktemp("plain") / "in.mp4"), "plain.mkv")
+
+
 def render(video, name, settings=LOSSLESS, **options):
     stylize(video, output := video.with_name(name), settings, **options)
     return read_array(output)[0]
@@ -53,24 +59,22 @@ def test_the_printed_file_has_each_shot_and_changes_nothing(video):
 
 
 @pytest.mark.parametrize("options", [{"exposure": 0.5}, {"style": "none"}, {"twos": True}, {"style": "ink"}])
-def test_an_entry_gives_its_shot_the_frames_of_a_run_with_its_options(video, options):
-    plain, whole = render(video, "plain.mkv"), render(video, "whole.mkv", **options)
+def test_an_entry_gives_its_shot_the_frames_of_a_run_with_its_options(video, plain, options):
+    whole = render(video, "whole.mkv", **options)
     result = render(video, "result.mkv", shots=[{"at": "20f", **options}])
     expected = np.concatenate([plain[:9], whole[9:27], plain[27:]])
     assert changed_frames(plain, result) and not changed_frames(expected, result)
 
 
-def test_one_shot_of_an_unstylized_video_can_be_stylized(video):
-    plain, whole = render(video, "plain.mkv", style="none"), render(video, "whole.mkv")
+def test_one_shot_of_an_unstylized_video_can_be_stylized(video, plain):
+    unstylized = render(video, "unstylized.mkv", style="none")
     result = render(video, "result.mkv", style="none", shots=[{"at": 0.8, "style": "cel"}])
-    assert not changed_frames(np.concatenate([plain[:9], whole[9:27], plain[27:]]), result)
+    assert not changed_frames(np.concatenate([unstylized[:9], plain[9:27], unstylized[27:]]), result)
 
 
-def test_a_cut_begins_a_shot_at_its_time(video):
+def test_a_cut_begins_a_shot_at_its_time(video, plain):
     shots = [{"at": list_shots(video, CEL)[1].at}, {"at": "0.806", "cut": True, "saturation": 0}]
-    assert changed_frames(render(video, "plain.mkv"), render(video, "cut.mkv", shots=shots)) == [
-        *range(20, 27)
-    ]
+    assert changed_frames(plain, render(video, "cut.mkv", shots=shots)) == [*range(20, 27)]
 
 
 @pytest.mark.parametrize(

@@ -52,6 +52,10 @@ def check_fresh(video, output, settings):
     """The output has the frames, timestamps and other tracks of a fresh render."""
     fresh = output.with_stem("fresh")
     stylize(video, fresh, settings, overwrite=True)
+    check_equal(output, fresh)
+
+
+def check_equal(output, fresh):
     (pixels, times), (fresh_pixels, fresh_times) = read_array(output), read_array(fresh)
     assert times == fresh_times and np.array_equal(pixels, fresh_pixels)
     if output.is_file():
@@ -86,6 +90,7 @@ def test_an_update_copies_the_other_shots_and_equals_a_fresh_render(video, name,
 
 
 def test_updates_follow_each_other(video, output):
+    first = shutil.copy(output, output.with_stem("first"))
     steps = [
         ([{"at": 0, "style": "ink"}, {"at": "47f", "exposure": 1}], 19),
         ([{"at": "3f", "style": "ink"}, {"at": "28f", "exposure": 0}], 10),
@@ -96,8 +101,10 @@ def test_updates_follow_each_other(video, output):
     ]
     for shots, rendered in steps:
         assert stylize(video, output, CEL, shots=shots, update=True).frames_copied == FRAMES - rendered
-        shutil.copy(output, kept := output.with_stem("kept"))
-        check_fresh(video, kept, replace(CEL, shots=shots))
+        if shots:
+            check_fresh(video, shutil.copy(output, output.with_stem("kept")), replace(CEL, shots=shots))
+        else:
+            check_equal(output, first)
 
 
 def test_a_shot_with_its_own_value_is_copied_when_that_of_the_run_changes(video):
@@ -291,13 +298,14 @@ def test_an_update_surveys_the_people_only_if_it_draws_faces(video, monkeypatch)
 def test_shots_are_set_and_updated_on_the_simulated_device(video, monkeypatch):
     from simulated_cuda import SimulatedCuda
 
-    run = replace(CEL, device="auto", flow="dis", batch=4, encoder="cpu")
+    run = replace(CEL, device="auto", flow="dis", batch=4, encoder="cpu", end="32f")
     settings = replace(run, shots=[{"at": "10f", "twos": True}, {"at": "28f", "exposure": 1}])
     cuda = SimulatedCuda(monkeypatch)
     with cuda.use():
         stylize(video, output := video.with_name("out.mp4"), run)
+        first = shutil.copy(output, output.with_stem("first"))
         report = stylize(video, output, settings, update=True)
         check_fresh(video, output, settings)
         stylize_in_parts(video, output, replace(run, update=True), InlinePool())
-        check_fresh(video, output, run)
-    assert (report.settings["device"], report.frames_copied) == ("cuda", UNCHANGED - LENGTHS[3])
+    check_equal(output, first)
+    assert (report.settings["device"], report.frames_copied) == ("cuda", 32 - CHANGED - LENGTHS[3])

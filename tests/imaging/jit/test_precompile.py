@@ -29,7 +29,7 @@ def test_the_table_lists_only_what_runs_call(tmp_path, monkeypatch):
 
     monkeypatch.setattr(kernels._Kernel, "__call__", record)
     for options in {"sky": "day"}, {"inference_size": 180, "quality": "best"}:
-        settings = scenivid.StylizeSettings(duration=Fraction(1, 4), overwrite=True, device="cpu", **options)
+        settings = scenivid.StylizeSettings(duration=Fraction(1, 12), overwrite=True, device="cpu", **options)
         scenivid.stylize(Path(__file__).parents[3] / "examples/clip.mp4", tmp_path / "out.mp4", settings)
     for name in KERNELS:
         assert (resolve_name(f"scenivid.{name}"), signature_of(name)) in called, name

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import runpy
+import shutil
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -31,6 +33,7 @@ from scenivid.training.style.stills import style_function
 from scenivid.training.style.strokes import measure_strokes
 
 pytestmark = pytest.mark.torch
+SHORT_FIT_STEPS = 10
 
 
 def pixel(*rgb):
@@ -48,14 +51,21 @@ def ruled(width):
 
 @pytest.fixture
 def short_fit(monkeypatch):
-    monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", 10)
+    monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", SHORT_FIT_STEPS)
+
+
+@pytest.fixture(scope="module")
+def learned_file(tmp_path_factory):
+    path, card = tmp_path_factory.mktemp("style") / "mine.safetensors", ModelCard("mine", "pyramid")
+    examples = [ruled(3) * pixel(0.8, 1, 0.7)]
+    with patch("scenivid.training.style.palette_fit._STEPS", SHORT_FIT_STEPS):
+        write_drawn_style(path, card, [ruled(2)], examples, outlines=True, skin=1, seed=0)
+    return path
 
 
 @pytest.fixture
-def style(tmp_path, short_fit):
-    path, card = tmp_path / "mine.safetensors", ModelCard("mine", "pyramid")
-    write_drawn_style(path, card, [ruled(2)], [ruled(3) * pixel(0.8, 1, 0.7)], outlines=True, skin=1, seed=0)
-    return str(path)
+def style(learned_file, tmp_path):
+    return str(shutil.copy(learned_file, tmp_path))
 
 
 def test_night_scenes_do_not_darken_daylight(short_fit):
