@@ -11,6 +11,7 @@ import weakref
 from contextlib import contextmanager
 from copy import deepcopy
 from functools import lru_cache
+from math import inf
 from unittest.mock import patch
 
 from scenivid.motion.dis import Dis
@@ -27,19 +28,22 @@ _MAX_SEGMENTERS = 12
 """Each takes about 50 MB."""
 _MAX_RESULTS = 400
 """Of each kind of network. The largest take about 1 MB."""
-_MAX_FLOW_PIXELS = 2**17
-"""Larger flows would take more than that."""
+_MAX_FLOW_VALUES, _MAX_LETTERING_VALUES = 2**17, 3 * 2**18
+"""The results for images of more values would take more than that."""
 
 
-def remember(method, identify):
+def remember(method, identify, max_values=inf):
     """Wrap a method that runs a network on its last argument, so that it sees each image once.
 
-    `identify` returns what else the result depends on, given the other arguments.
+    `identify` returns what else the result depends on, given the other arguments. The result for an image of
+    more than `max_values` isn't kept.
     """
     slot = lru_cache(_MAX_RESULTS)(lambda *key: [])
 
     def call(*arguments):
         *others, image = arguments
+        if image.size > max_values:
+            return method(*arguments)
         result = slot(identify(*others), _identify_image(image))
         if not result:
             result.append(method(*arguments))
@@ -57,9 +61,8 @@ _segment = remember(Segmenter.predict, weakref.ref)
 _classify_scene = remember(SceneRequest.__call__, weakref.ref)
 _run_people_model = remember(PeopleModels._run, lambda models, name: models.files[name])
 _describe_head = remember(HeadNetwork.__call__, weakref.ref)
-_find_lettering = remember(CompiledOverlayNetwork.__call__, weakref.ref)
-_estimate_flow = Dis.between
-_recall_flow = remember(Dis.between, lambda dis, first: (dis._effort, _identify_image(first)))
+_find_lettering = remember(CompiledOverlayNetwork.__call__, weakref.ref, _MAX_LETTERING_VALUES)
+_find_flow = remember(Dis.between, lambda dis, first: (dis._effort, _identify_image(first)), _MAX_FLOW_VALUES)
 
 
 @contextmanager
@@ -76,10 +79,6 @@ def share_networks():
         patch.object(Dis, "between", _find_flow),
     ):
         yield
-
-
-def _find_flow(dis, first, second):
-    return (_recall_flow if first.size <= _MAX_FLOW_PIXELS else _estimate_flow)(dis, first, second)
 
 
 def _compile_style(model, size, threads, tile=None):
