@@ -30,7 +30,7 @@ from warm_up import KERNELS, warm_up
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 
-pytest_plugins = ["tiers", "skips", "workers"]
+pytest_plugins = ["front_ends", "tiers", "skips", "workers"]
 os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
 os.environ["XDG_STATE_HOME"] = str(KERNELS.parent / "state")  # every run leaves a record there
 
@@ -138,8 +138,9 @@ def _reuse_memory() -> Iterator[None]:
 
 @pytest.fixture(scope="module", autouse=True)
 def _share_networks(request: pytest.FixtureRequest) -> Iterator[None]:
-    """The tests of the models themselves compile and run their own networks."""
-    with nullcontext() if request.path.parent.name in ("styles", "perception") else share_networks():
+    """The tests of the models themselves compile and run their own networks, and estimate every flow."""
+    is_own = request.path.parent.name in ("styles", "perception", "motion")
+    with nullcontext() if is_own else share_networks():
         yield
 
 
