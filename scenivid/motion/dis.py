@@ -93,8 +93,10 @@ class Dis:
             search = self._idle.pop()
         except IndexError:
             search = _create(self._effort)
+        settings = search.getFinestScale(), search.getPatchSize()
         flow: Field = search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
-        self._idle.append(search)
+        if (search.getFinestScale(), search.getPatchSize()) == settings:  # a tiny image changes them for good
+            self._idle.append(search)
         flow = np.ascontiguousarray(flow[:height, :width])
         return _hold_still(flow, first, second) if self._effort is Effort.SHARP else flow
 

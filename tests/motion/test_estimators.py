@@ -77,6 +77,15 @@ def test_a_flow_does_not_depend_on_those_before_it(effort: Effort, size: tuple[i
         assert np.array_equal(used.between(*pair), Dis(effort).between(*pair))
 
 
+@pytest.mark.parametrize("effort", Effort)
+def test_a_tiny_image_does_not_change_later_flows(effort: Effort) -> None:
+    image = cv2.blur(np.random.default_rng(0).integers(0, 256, (216, 388), np.uint8), (3, 3))
+    pair, used = (image[:, :-4], image[:, 4:]), Dis(effort)
+    for side in 16, 48, 64:
+        used.between(*(one[:side, :side] for one in pair))
+        assert np.array_equal(used.between(*pair), Dis(effort).between(*pair))
+
+
 def test_the_addresses_of_published_weights_are_torchvisions() -> None:
     for name, weights in (
         ("raft-large", optical_flow.Raft_Large_Weights.C_T_SKHT_V2),
