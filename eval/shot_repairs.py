@@ -118,8 +118,8 @@ def through_api(edit: Path, style: str) -> Iterator[Render]:
     def upload_keyframe(entry: dict[str, Any]) -> dict[str, Any]:
         if "painted" not in entry:
             return entry
-        path, time_s = entry["painted"].rsplit("@", 1)
-        return entry | {"painted": f"{request('api/uploads/dot.png', Path(path))['name']}@{time_s}"}
+        path, time_s = entry["painted"][0].rsplit("@", 1)
+        return entry | {"painted": [f"{request('api/uploads/dot.png', Path(path))['name']}@{time_s}"]}
 
     def render(options: Options) -> Usage:
         began, peak_mb = _count_cpu_s(server), 0.0
@@ -171,7 +171,7 @@ def list_steps(options: argparse.Namespace, folder: Path) -> list[tuple[str, Opt
     layer.paste("red", (8, 8, 24, 24))
     layer.save(folder / "dot.png")
     named: Options = {"character": [f"{options.face}@{time_s}:is=other"]}
-    retouch = {"at": time_s, "painted": f"{folder / 'dot.png'}@{time_s}"}
+    retouch = {"at": time_s, "painted": [f"{folder / 'dot.png'}@{time_s}"]}
     return [("Somebody else", named), ("Retouched", named | {"shots": [retouch]})]
 
 
