@@ -4,7 +4,7 @@ Where the flow fails, the map is refilled from nearby pixels of the same colour,
 A wall in the colour of the arm before it shows no such failure, but the flow stretches there.
 A new observation is averaged with what is still trusted, so that no decision pulses with the model's rhythm.
 The maps that the survey of the people has made are observations too, and cost nothing.
-A dissolve of a part of the frame shows no failure either. There, the parser loses people whom the map keeps.
+The flow also misses a dissolve of a part of the frame. There, the parser loses people whom the map keeps.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _LEAST_LOSS = 0.001
 """The share of the subjects, or of their limbs, that may have lost the map before the model runs that early,
 and the share of the frame by which that must be exceeded."""
 _MOST_VANISHED = 0.03
-"""The same for the share of the frame on which the parser has lost the map's people."""
+"""It also runs that early once the parser has lost the map's people on this share of the frame."""
 _SURE_BACKGROUND = (0.85, 0.95)
 _UNCONFIRMED = (0.7, 0.45)
 """The parser's probability of background, and the map's of people, over which a place is deserted."""

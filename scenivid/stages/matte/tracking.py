@@ -51,7 +51,8 @@ _FOUND_RADIUS = 2
 """The rise in probability over which they do, and the half width of the smallest such area."""
 _SHOWN = (0.2, 0.5)
 _VANISHED_RADIUS = 4
-"""The same for a person who has vanished. A narrower area is the border of somebody who moves."""
+"""The level over which a vanished person still shows, and the half width of the smallest such area.
+A narrower one is the border of somebody who moves."""
 _TRAIL = (0.1, 0.4)
 """The error of the skin over which it is corrected at once."""
 _BACKGROUND = (0.5, 0.2)
