@@ -393,8 +393,9 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         raise OutputError(f"{job.output} already exists, but {'; '.join(changes)}: {advice}")
     if not record.is_intact(job.output):
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")
-    if record.done.state != current.state:
-        write_record(record_file, replace(record, done=replace(record.done, state=current.state)))
+    if current.content and (record.done.state, record.done.content) != (current.state, current.content):
+        done = replace(record.done, state=current.state, content=current.content, stamp=current.stamp)
+        write_record(record_file, replace(record, done=done))
     was_stripped = record.done.settings.get("strip_location")
     if job.settings.strip_location and not was_stripped and reveals_location(job.output):
         return _skipped(job, _HAS_LOCATION)

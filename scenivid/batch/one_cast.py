@@ -30,7 +30,7 @@ from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.face_point import FacePoint, list_points, resolve_points, split_file
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.request import Request
-from scenivid.engine.resume.fingerprint import content_digest, stat_digest
+from scenivid.engine.resume.fingerprint import content_digest, sample_digest, stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -202,6 +202,9 @@ class _Casting:
     def _identify(self, path: Path, settings: StylizeSettings) -> _Source:
         name, state = self._inputs.name(path), stat_digest(path)
         key, lut = content_digest(path), settings.lut and content_digest(settings.lut)
+        known_state, known_key = self._record.sources.get(name, ("", ""))
+        if known_state == state and known_key != key and known_key == sample_digest(path):
+            key = known_key  # release 2.1 or an earlier one has surveyed it
         how = key, vars(settings.reading), lut, settings.style, settings.precision, sorted(self._models.files)
         views_file = self._inputs.records / FACES_FOLDER / f"{digest_names([ascii(how)])}.states"
         return _Source(name, path, settings, state, key, views_file)

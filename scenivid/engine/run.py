@@ -36,9 +36,12 @@ from scenivid.machine import cloud
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.video.patterns import check_output
+from scenivid.video.patterns import check_output, is_image_file
 from scenivid.video.writing.location import log_kept_location, put_location_first
 from scenivid.video.writing.writer import is_standard_output
+
+_EXCERPT_S = 60
+"""Seconds of video up to which a run starts without reading all of a large source."""
 
 
 @dataclass(frozen=True)
@@ -139,7 +142,7 @@ def stylize_cached(
         raise ConfigError(f"{flag} needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite or settings.update)
     settings = settings_for_resume(target, prepare_settings(source, settings), stylizer)
-    fingerprint = fingerprint_of(source, settings, stylizer, lineup)
+    fingerprint = fingerprint_of(source, settings, stylizer, lineup, output)
 
     def render(journal: Journal) -> tuple[Session, int]:
         earlier = find_earlier(source, output, target, settings, fingerprint)
@@ -202,18 +205,23 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
 
 
 def fingerprint_of(
-    source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None, lineup: Lineup | None = None
+    source: Path,
+    settings: StylizeSettings,
+    stylizer: Stylizer | None = None,
+    lineup: Lineup | None = None,
+    output: Path | None = None,
 ) -> Fingerprint:
     """Return the fingerprint of a run, which must match that of an interrupted run in order to resume it.
 
     Raises:
         InputError: the source can't be read.
     """
+    is_excerpt = settings.duration is not None and settings.duration <= _EXCERPT_S
+    keeps_no_segments = output is not None and (is_standard_output(output) or is_image_file(output))
+    quick = (is_excerpt or keeps_no_segments) and not settings.resume
     try:
         weights = weights_digest(settings.style) if stylizer is None else identify_stylizer(stylizer)
-        return Fingerprint.of(source, settings, weights, lineup).with_content(
-            source, quick=not settings.resume
-        )
+        return Fingerprint.of(source, settings, weights, lineup).with_content(source, quick)
     except OSError as exc:
         if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import identify_input, stat_digest
+from scenivid.engine.resume.fingerprint import content_digest, identify_by_samples, stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.compiled_cache import entry_name, model_cache
@@ -83,8 +83,12 @@ def _distinguish(video: object, source: Path, lut: Path | None) -> list[bytes]:
 
     The first content adds nothing to the name, so that stopped runs of all releases find their index.
     """
-    content = " ".join(identify_input(path) for path in (source, lut) if path).encode()
+    paths = [path for path in (source, lut) if path]
+    content = " ".join(map(content_digest, paths)).encode()
     name = entry_name("first content", video)
-    if (first := model_cache().read(name)) is None:
+    if (first := model_cache().read(name)) == content:
+        return []
+    if first is None or first == " ".join(map(identify_by_samples, paths)).encode():
         model_cache().write(name, content)
-    return [] if first in (None, content) else [content]
+        return []
+    return [content]

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from scenivid.errors import ScenividError
 from scenivid.machine import atomic
+from scenivid.machine.file_version import file_version
 from scenivid.machine.paths import cache_dir, cached_by_file
 
 _MAX_BYTES = 256 << 20
@@ -109,8 +110,7 @@ def file_checksum(file: Path | str) -> int:
 def file_stamp(file: Path) -> object:
     """Identify a large file without reading it. None if it is missing, which its reader then reports."""
     with suppress(OSError):
-        status = file.stat()
-        return str(file.resolve()), status.st_size, status.st_mtime_ns, status.st_ctime_ns
+        return str(file.resolve()), *file_version(file)
     return None
 
 

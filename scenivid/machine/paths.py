@@ -18,6 +18,7 @@ from typing import TypeVar
 import platformdirs
 
 from scenivid.errors import ConfigError
+from scenivid.machine.file_version import file_version
 
 SAMPLE_CLIP = Path(__file__).parents[1] / "ui" / "static" / "clip.mp4"
 """The package's copy of examples/clip.mp4, which the web UI serves too."""
@@ -79,8 +80,7 @@ def cached_by_file(function: Callable[..., _T], max_size: int = 64) -> Callable[
 
     @wraps(function)
     def call(path: Path, *rest: object) -> _T:
-        stat = path.stat()
-        return cached((stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size), path, *rest)
+        return cached(file_version(path), path, *rest)
 
     return call
 

@@ -10,7 +10,7 @@ import hashlib
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +19,7 @@ import numpy as np
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
+from scenivid.machine.paths import cached_by_file
 from scenivid.styles.colour_lut import NODES, Array, bake_lut, trilinear
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.palette import Palette
@@ -254,15 +255,14 @@ def _as_pixel(colour: Any) -> Array:
 
 def _lut(path: Path) -> bytes:
     try:
-        stat = path.stat()
-        return _load_lut(path, (stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns))
+        return _load_lut(path)
     except (InputError, OSError) as exc:
         raise ConfigError(str(exc)) from exc
 
 
-@lru_cache(maxsize=8)
-def _load_lut(path: Path, file_version: tuple[int, ...]) -> bytes:
-    """Read a .cube file as the float32 bytes of a 33-point 3D LUT. `file_version` is only a cache key."""
+@partial(cached_by_file, max_size=8)
+def _load_lut(path: Path) -> bytes:
+    """Read a .cube file as the float32 bytes of a 33-point 3D LUT."""
     cube_file = read_cube(path)
     return bake_lut(lambda rgb: _apply_cube_file(cube_file, rgb)).tobytes()
 

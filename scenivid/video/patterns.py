@@ -35,6 +35,11 @@ def is_numbered(output: Path) -> bool:
     return still and _NUMBER.search(output.name) is not None and not output.exists()
 
 
+def is_image_file(output: Path) -> bool:
+    """Whether an output is one image, which may be animated, rather than a video, a folder or a pattern."""
+    return output.suffix.lower() in STILL_SUFFIXES and not (output.is_dir() or is_numbered(output))
+
+
 def numbered_name(output: Path, number: int) -> str:
     """The file name that the pattern `output` gives the frame with this number."""
     return _NUMBER.sub(lambda match: str(number).zfill(int(match[1] or 0)), output.name)

@@ -18,6 +18,7 @@ from scenivid.engine.shots.entries import ShotEntry, errors_at
 from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
 from scenivid.errors import InputError, ScenividError
 from scenivid.machine.compiled_cache import entry_name, file_sha256, model_cache
+from scenivid.machine.file_version import file_version
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import card_of
@@ -50,13 +51,12 @@ _IGNORED_SETTINGS = frozenset(
 LOCAL_SETTINGS = ("object", "carried", "named_faces")
 """Stored settings that change only some shots; see `shots.local_inputs`."""
 _INPUT_SETTINGS = ("mask", "painted_film", "shots")
-"""Settings that hold results of `identify_input`."""
+"""Settings that hold results of `content_digest`."""
 _BLOCK_BYTES = 2**18
-_MAX_BLOCKS = 1024
-"""Number of blocks that are read for a content digest. They cover all of a file of up to 256 MiB, and evenly
-spread samples of a larger one, so that a run starts within seconds."""
-_MAX_SEQUENCE_BYTES = 2**30
-"""Size above which a quick `content_digest` skips an image sequence, since an excerpt must start at once."""
+_SAMPLED_BLOCKS = 1024
+"""Number of evenly spread blocks that releases up to 2.1 read of a file. They cover up to 256 MiB."""
+_MAX_QUICK_BYTES = 2**30
+"""Size above which a quick `content_digest` skips an input, since an excerpt must start at once."""
 _CACHED_BYTES = 2**25
 """Size from which a content digest is kept on disk, so that a repeated batch reads no source again."""
 _CHANGE_MESSAGES = {
@@ -86,6 +86,8 @@ class Fingerprint:
     drawing: int = DRAWING_VERSION
     equivalents: Mapping[str, Sequence[Any]] = field(default_factory=dict)
     """For some settings, other values that this output satisfies as well, or their former spelling."""
+    stamp: str = ""
+    """The source's `stamp_digest`; empty up to release 2.1, whose `content` is a `sample_digest`."""
 
     @classmethod
     def of(
@@ -93,21 +95,24 @@ class Fingerprint:
     ) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
         cast = lineup.digest if lineup else None
-        stored = _stored_with_shots(source, settings, weights, identify_input, cast)
-        by_stat = _stored_with_shots(source, settings, weights, stat_digest, cast)  # as up to release 2.0
-        equivalents = {name: [value] for name, value in by_stat.items() if value != stored[name]}
+        stored = _stored_with_shots(source, settings, weights, _identify_wholly, cast)
+        equivalents: dict[str, list[Any]] = {}
+        for identify in stat_digest, identify_by_samples:  # as up to releases 2.0 and 2.1
+            for name, value in _stored_with_shots(source, settings, weights, identify, cast).items():
+                if value != stored[name]:
+                    equivalents.setdefault(name, []).append(value)
         return cls(_path_text(source), stat_digest(source), stored, equivalents=equivalents)
 
     def with_content(self, source: Path, quick: bool = False) -> Fingerprint:
         """Add a digest of the source's bytes, which identifies it whatever its size and mtime say.
 
         Args:
-            quick: don't read a large image sequence.
+            quick: don't read a large source. It then counts as changed once its `stamp_digest` does.
 
         Raises:
             OSError: the source can't be read.
         """
-        return replace(self, content=content_digest(source, quick))
+        return replace(self, stamp=stamp_digest(source), content=content_digest(source, quick))
 
     @property
     def reads_pipe(self) -> bool:
@@ -129,8 +134,7 @@ class Fingerprint:
     def differences(self, current: Fingerprint, ignored: Iterable[str] = ()) -> list[str]:
         """Describe each change that affects the output. Renaming the source or the style doesn't."""
         changes = []
-        has_contents = self.content and current.content
-        if self.content != current.content if has_contents else self.state != current.state:
+        if not self._has_same_source(current):
             same = self.source == current.source
             changes.append("the source has changed" if same else f"it was made from {self.source}")
         names = (self.settings.keys() | current.settings.keys()) - set(ignored)
@@ -150,38 +154,67 @@ class Fingerprint:
                 changes.append(_CHANGE_MESSAGES.get(name) or describe_change(name, before, after))
         return changes
 
+    def _has_same_source(self, current: Fingerprint) -> bool:
+        if self.content and self.content == current.content:
+            return True
+        if self.stamp:
+            return not (self.content and current.content) and self.stamp == current.stamp
+        if self.state != current.state:
+            return False
+        return not self.content or self.content == _try_sample_digest(Path(current.source))
 
-def content_digest(path: Path, quick: bool = False) -> str:
-    """Hash the bytes of a file or an image sequence; empty for a pipe, and with `quick` for a large sequence.
+
+def identify_input(path: Path) -> str:
+    """Return a key for cached results of a file or an image sequence, which changes whenever its bytes do.
+
+    Up to 1 GiB, that is the `content_digest`, so it survives renaming and copying. A larger input isn't read,
+    and has its `stamp_digest`. A repeated call reads only metadata.
 
     Raises:
         OSError: it can't be read.
     """
-    if is_pipe(path) or not (path.exists() or is_pattern(path)):
-        return ""
-    path = path.absolute()
-    files = (path,) if path.is_file() else tuple(map(Path, _sequence_files(path)))
-    stats = [file.stat() for file in files]
-    size = sum(stat.st_size for stat in stats)
-    if quick and not path.is_file() and size > _MAX_SEQUENCE_BYTES:
-        return ""
-    # Unlike the mtime, no program can set the inode and the ctime.
-    stamps = [(stat.st_size, stat.st_mtime_ns, stat.st_ino, stat.st_ctime_ns) for stat in stats]
-    return _cached_digest(path, files, entry_name("content", files, stamps), size >= _CACHED_BYTES)
+    return content_digest(path, quick=True) or f"{stat_digest(path)} {stamp_digest(path)}"
 
 
-def identify_input(path: Path) -> str:
-    """Identify a file or an image sequence by its content, and by its `stat_digest` if not all is read."""
-    state, content = stat_digest(path), content_digest(path, quick=True)
-    is_sampled = path.is_file() and path.stat().st_size > _MAX_BLOCKS * _BLOCK_BYTES
-    return f"{state} {content}" if is_sampled else content or state
+def content_digest(path: Path, quick: bool = False) -> str:
+    """Hash all bytes of a file or an image sequence; empty for a pipe, and with `quick` for a large input.
+
+    Raises:
+        OSError: it can't be read.
+    """
+    if quick and _count_bytes(path) > _MAX_QUICK_BYTES:
+        return ""
+    return _digest_files(path, samples=False)
+
+
+def stamp_digest(path: Path) -> str:
+    """Summarize the `file_version` of a file, or of each image of a sequence."""
+    return entry_name([(file.name, file_version(file)) for file in _input_files(path)])
+
+
+def sample_digest(path: Path) -> str:
+    """The `content_digest` of releases up to 2.1. If it is unchanged, a large file may still have changed."""
+    sizes = (file.stat().st_size for file in _input_files(path))
+    return _digest_files(path, samples=any(size > _SAMPLED_BLOCKS * _BLOCK_BYTES for size in sizes))
+
+
+def identify_by_samples(path: Path) -> str:
+    """What release 2.1 has stored for a mask, for stylized frames, and for the source of keyframes."""
+    size, state = _count_bytes(path), stat_digest(path)
+    if path.is_file() and size > _SAMPLED_BLOCKS * _BLOCK_BYTES:
+        return f"{state} {sample_digest(path)}"
+    return state if size > _MAX_QUICK_BYTES else sample_digest(path) or state
+
+
+def _identify_wholly(path: Path) -> str:
+    return content_digest(path) or stat_digest(path)
 
 
 def stored_settings(
     source: Path,
     settings: StylizeSettings,
     weights: str | None,
-    identify: Callable[[Path], str] = identify_input,
+    identify: Callable[[Path], str] = _identify_wholly,
     cast: str | None = None,
 ) -> dict[str, Any]:
     """`Fingerprint.settings`, apart from the entries of `--shots`."""
@@ -224,7 +257,7 @@ def digest_looks(
     settings: StylizeSettings,
     weights: str | None,
     entries: Iterable[ShotEntry],
-    identify: Callable[[Path], str] = identify_input,
+    identify: Callable[[Path], str] = _identify_wholly,
     cast: str | None = None,
 ) -> list[str]:
     """The same for the shot of each entry. `weights` are those of the run."""
@@ -375,22 +408,49 @@ def _sequence_files(path: Path) -> list[os.DirEntry[str]]:
     return [frames[name] for name in sorted(match_pattern(path, list(frames)))]
 
 
+def _input_files(path: Path) -> tuple[Path, ...]:
+    """A file, or the images of a sequence; none for a pipe or a missing input."""
+    if is_pipe(path) or not (path.exists() or is_pattern(path)):
+        return ()
+    path = path.absolute()
+    return (path,) if path.is_file() else tuple(map(Path, _sequence_files(path)))
+
+
+def _count_bytes(path: Path) -> int:
+    return sum(file.stat().st_size for file in _input_files(path))
+
+
+def _try_sample_digest(path: Path) -> str:
+    try:
+        return sample_digest(path)
+    except OSError:  # the run reports it
+        return ""
+
+
+def _digest_files(path: Path, samples: bool) -> str:
+    if not (files := _input_files(path)):
+        return ""
+    key = entry_name("samples" if samples else "all bytes", files, stamp_digest(path))
+    return _cached_digest(path.absolute(), files, key, samples)
+
+
 @lru_cache(maxsize=64)
-def _cached_digest(path: Path, files: tuple[Path, ...], key: str, is_large: bool) -> str:
+def _cached_digest(path: Path, files: tuple[Path, ...], key: str, samples: bool) -> str:
+    is_large = _count_bytes(path) >= _CACHED_BYTES
     if is_large and (stored := model_cache().read(key)):
         return stored.decode()
-    digest = _hash_files(path, files)
+    digest = _hash_files(path, files, samples)
     if is_large:
         model_cache().write(key, digest.encode())
     return digest
 
 
-def _hash_files(path: Path, files: Iterable[Path]) -> str:
+def _hash_files(path: Path, files: Iterable[Path], samples: bool) -> str:
     digest = hashlib.sha256()
     for item in files:
         size = item.stat().st_size
         digest.update(os.fsencode(f"{'' if item == path else item.name} {size}\n"))
-        step = max(_BLOCK_BYTES, size // _MAX_BLOCKS)
+        step = max(_BLOCK_BYTES, size // _SAMPLED_BLOCKS) if samples else _BLOCK_BYTES
         with item.open("rb") as file:
             for offset in (*range(0, size, step), max(size - _BLOCK_BYTES, 0)):
                 file.seek(offset)

@@ -25,8 +25,6 @@ from scenivid.engine.resume.fingerprint import (
     DRAWING_VERSION,
     Fingerprint,
     digest_json,
-    file_digest,
-    identify_input,
     list_images,
     stat_digest,
 )
@@ -44,8 +42,6 @@ _BLOCKS = 16
 _MIN_BLOCK_BYTES = 1024
 """A file is hashed in blocks, so that it is still recognized after some have changed."""
 _READ_BYTES = 2**20
-_MAX_HASHED_SOURCE = 2**26
-"""Bytes above which a source is identified by its mtime and samples, since an excerpt must start at once."""
 _NAMED_FRAMES = 20
 _KEPT_S = 365 * 86400
 _log = logging.getLogger(__name__)
@@ -173,14 +169,12 @@ def list_changes(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]
 
 def _describe_run(source: Path, output: Path, fingerprint: Fingerprint) -> dict[str, Any]:
     """All that must stay the same for any shot to be copied."""
-    is_small = source.is_file() and source.stat().st_size <= _MAX_HASHED_SOURCE
-    is_hashed = is_small and stat_digest(source) == fingerprint.state  # it may have changed during the run
     whole_file = OPTIONS.keys() - {*LOOK_OPTIONS, "audio"}
-    identity = file_digest(source) if is_hashed else digest_json([fingerprint.state, identify_input(source)])
+    is_unchanged = stat_digest(source) == fingerprint.state  # it may have changed during the run
     versions = [one.version for one in metadata.distributions(name="scenivid")]  # a mere checkout has none
     return {
         "version": [*versions[:1], DRAWING_VERSION, av.__version__],
-        "source": identity,
+        "source": is_unchanged and (fingerprint.content or fingerprint.stamp),
         "format": digest_json(output.name if is_numbered(output) else output.suffix.lower()),
         "options": {name: digest_json(fingerprint.settings.get(name)) for name in whole_file},
     }
