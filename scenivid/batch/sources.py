@@ -15,6 +15,7 @@ from typing import Literal
 from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
+from scenivid.machine.hidden import is_hidden
 from scenivid.video.container import open_container, video_stream
 from scenivid.video.dated_names import MAX_NUMBER_STEP
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
@@ -39,7 +40,6 @@ _RAW = frozenset(
     (".3fr", ".arw", ".cr2", ".cr3", ".dng", ".nef", ".nrw", ".orf", ".pef", ".raf", ".rw2", ".srw")
 )
 """Camera raw formats, of which only the small embedded preview could be read."""
-_SYSTEM_FILES = frozenset(("desktop.ini", "thumbs.db", "ehthumbs.db", "icon\r"))
 _NUMBERED = re.compile(r"(.*?)(\d+)(\D*)", re.DOTALL)
 _SIZE_SAMPLES = 200
 """How many evenly spread images of a folder have their sizes compared: enough to notice a mixed folder."""
@@ -71,8 +71,8 @@ def find_sources(source: Path, output: Path, kind: str) -> tuple[list[BatchSourc
 
     A file is classified by its suffix if that is a known one, and by its content otherwise. The images in a
     folder are a sequence if they are numbered or dated at regular intervals, have the same size, and don't
-    look like a camera's photos among its videos. Links are followed. Hidden files and folders, and `output`
-    itself, are ignored.
+    look like a camera's photos among its videos. Links are followed. Hidden and system files and folders, and
+    `output` itself, are ignored.
 
     Args:
         kind: 'frames' treats images as sequences, 'pictures' as separate images; 'auto' decides as above.
@@ -104,7 +104,7 @@ class _Scanner:
         walk = os.walk(source, onerror=lambda error: unreadable.append(error.filename), followlinks=True)
         for current, subfolders, files in walk:
             folder = Path(current)
-            visible = sorted(name for name in subfolders if not name.startswith("."))
+            visible = sorted(name for name in subfolders if not is_hidden(folder / name))
             subfolders.clear()
             for name in sorted(visible, key=lambda name: (folder / name).is_symlink()):  # real folders first
                 target = (folder / name).resolve()
@@ -117,7 +117,7 @@ class _Scanner:
             absent = sorted({cloud.placeholder_target(name) or name for name in files} - set(files))
             self.skipped += [SkippedPath(folder / name, cloud.NOT_DOWNLOADED) for name in absent]
             present = [
-                name for name in files if not name.startswith(".") and not cloud.placeholder_target(name)
+                name for name in files if not is_hidden(folder / name) and not cloud.placeholder_target(name)
             ]
             yield from self._scan_folder(folder, present)
         yield from (BatchSource(Path(name)) for name in unreadable)  # running these jobs reports the error
@@ -150,7 +150,7 @@ class _Scanner:
                 standalone.append(name)
             elif suffix in STILL_SUFFIXES:
                 stills.append(name)
-            elif name.lower() not in _SYSTEM_FILES:
+            else:
                 unknown.append(name)
         sniffed_images: list[str] = []
         for name in unknown:

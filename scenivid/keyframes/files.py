@@ -15,6 +15,7 @@ import numpy as np
 from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, join_names
+from scenivid.machine.hidden import is_hidden
 from scenivid.machine.times import FORMS, FrameCount, parse_time
 from scenivid.pixels import Bitmap
 from scenivid.video.formats import STILL_SUFFIXES
@@ -75,7 +76,9 @@ def list_images(path: Path) -> list[Path]:
         return [path]
     if not path.exists():
         raise DataError(f"{path}: no such image or folder")
-    files = [file for file in sorted(path.rglob("*")) if file.is_file() and not file.name.startswith(".")]
+    entries = sorted(path.rglob("*"))
+    hidden = set(filter(is_hidden, entries))
+    files = [file for file in entries if file.is_file() and hidden.isdisjoint([file, *file.parents])]
     files = [file for file in files if file.parent == path] or files
     images = [file for file in files if file.suffix.lower() in _IMAGE_SUFFIXES]
     if not images:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from scenivid.errors import OutputError
+from scenivid.machine.hidden import is_hidden
 
 if TYPE_CHECKING:
     from av.error import FFmpegError
@@ -226,7 +227,7 @@ def _protect_input(target: Path, source: Path, output: Path) -> None:
 
 def _is_empty_folder(target: Path) -> bool:
     """Whether `target` is a folder without visible files; hidden files and subfolders don't count."""
-    return target.is_dir() and all(path.name.startswith(".") or path.is_dir() for path in target.iterdir())
+    return target.is_dir() and all(is_hidden(path) or path.is_dir() for path in target.iterdir())
 
 
 def _merge(part: Path, target: Path, overwrite: bool) -> None:

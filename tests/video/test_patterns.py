@@ -78,7 +78,7 @@ def test_the_state_of_a_pattern_is_that_of_its_frames(frames: Path) -> None:
 
 
 def test_a_pattern_without_frames_says_what_was_looked_for(frames: Path) -> None:
-    with pytest.raises(InputError, match=r"x%04d\.png: contains no frames"):
+    with pytest.raises(InputError, match=r"x%04d\.png: no file matches"):
         open_video(frames / "x%04d.png")
     with pytest.raises(InputError, match="no such file"):
         open_video(frames / "missing" / "%04d.png")

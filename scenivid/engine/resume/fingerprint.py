@@ -19,6 +19,7 @@ from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
 from scenivid.errors import InputError, ScenividError
 from scenivid.machine.compiled_cache import entry_name, file_sha256, model_cache
 from scenivid.machine.file_version import file_version
+from scenivid.machine.hidden import is_hidden
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import card_of
@@ -317,7 +318,7 @@ def list_images(folder: Path) -> list[os.DirEntry[str]]:
         return [
             entry
             for entry in entries
-            if not entry.name.startswith(".") and Path(entry.name).suffix.lower() in STILL_SUFFIXES
+            if not is_hidden(entry) and Path(entry.name).suffix.lower() in STILL_SUFFIXES
         ]
 
 

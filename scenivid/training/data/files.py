@@ -12,6 +12,7 @@ from typing import IO, cast
 
 from scenivid.errors import DataError, join_names
 from scenivid.machine import cloud
+from scenivid.machine.hidden import is_hidden
 from scenivid.video.formats import STILL_SUFFIXES
 
 HEIC_SUFFIXES = (".heic", ".heif")
@@ -123,7 +124,7 @@ def _walk(root: Path, skipped: SkippedFiles) -> Iterator[Path]:
             elif path != root and any((path / name).is_file() for name in _RUN_FILES):
                 skip(path, "training output")
             else:
-                children = sorted(child for child in path.iterdir() if not child.name.startswith("."))
+                children = sorted(child for child in path.iterdir() if not is_hidden(child))
                 visited.add(path.resolve())
                 # Links come last, so that a folder keeps its own name if a link leads to it as well.
                 pending.extendleft(child for child in children if not child.is_symlink())

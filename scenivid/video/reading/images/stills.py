@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import itertools
+import os
 import re
 from collections.abc import Generator, Iterator, Sequence
 from fractions import Fraction
@@ -19,6 +20,7 @@ from PIL import ExifTags, Image
 from scenivid.errors import InputError, count_noun, join_names
 from scenivid.imaging.planes import Plane
 from scenivid.machine import cloud
+from scenivid.machine.hidden import is_hidden
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
 from scenivid.video.dated_names import MAX_NUMBER_STEP
@@ -70,18 +72,25 @@ def _list_names(folder: Path) -> list[str]:
         return [folder.name]
     pattern = folder if is_pattern(folder) else None
     try:
-        entries = (folder if pattern is None else folder.parent).iterdir()
-        paths = [path for path in entries if path.suffix.lower() in STILL_SUFFIXES and path.is_file()]
+        with os.scandir(folder if pattern is None else folder.parent) as entries:
+            names = [entry.name for entry in entries if not is_hidden(entry) and Path(entry).is_file()]
     except FileNotFoundError as exc:
         raise InputError(f"{folder}: no such folder") from exc
     except PermissionError as exc:
         raise InputError(f"{folder}: no permission to read it") from exc
-    names = [path.name for path in paths if not path.name.startswith(".")]
     if pattern is not None:
         names = match_pattern(pattern, names)
-    if not names:
+    if frames := [name for name in names if Path(name).suffix.lower() in STILL_SUFFIXES]:
+        return frames
+    if pattern is None:
         raise InputError(f"{folder}: contains no frames (looked for {', '.join(STILL_SUFFIXES)})")
-    return names
+    if not names:
+        raise InputError(f"{pattern}: no file matches this pattern")
+    matches = join_names(sorted(names), _MAX_LISTED)
+    raise InputError(
+        f"{pattern}: a pattern selects images, but this one matches {matches}: "
+        "name one video in full, or give its folder to `scenivid batch`"
+    )
 
 
 def _sequence_names(folder: Path) -> list[str]:

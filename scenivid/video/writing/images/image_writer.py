@@ -14,6 +14,7 @@ import numpy as np
 
 from scenivid.errors import OutputError, count_noun
 from scenivid.machine import atomic
+from scenivid.machine.hidden import is_hidden
 from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels, StoredClip, interleave
 from scenivid.video.formats import JPEG, STILL_SUFFIXES
@@ -254,7 +255,7 @@ def _output_tags(info: VideoInfo, source: Path, guard: Guard) -> ImageTags:
 
 
 def _visible_files(folder: Path) -> list[Path]:
-    return [path for path in folder.iterdir() if not path.name.startswith(".") and not path.is_dir()]
+    return [path for path in folder.iterdir() if not is_hidden(path) and not path.is_dir()]
 
 
 def _check_only_frames(folder: Path) -> None:
