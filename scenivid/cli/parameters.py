@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Callable
 from fractions import Fraction
 from pathlib import Path
@@ -18,12 +19,15 @@ from scenivid.machine.times import FORMS, Time, parse_time
 class NonEmptyPath(click.Path):
     """A path that isn't empty, since an empty one would mean the current folder."""
 
-    def __init__(self, dir_okay: bool = True) -> None:
-        super().__init__(path_type=Path, dir_okay=dir_okay)
+    def __init__(self, dir_okay: bool = True, file_okay: bool = True) -> None:
+        super().__init__(path_type=Path, dir_okay=dir_okay, file_okay=file_okay)
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Any:
         if not str(value):
             self.fail("the name is empty")
+        name, quote, _ = str(value).partition('"')
+        if quote and sys.platform == "win32":  # where no name has one
+            self.fail(f'Windows misreads a backslash before the closing quote: write "{name}" without it')
         return super().convert(expand_home(value) if isinstance(value, str) else value, param, context)
 
 

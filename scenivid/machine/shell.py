@@ -7,15 +7,22 @@ import shlex
 import sys
 from collections.abc import Iterable
 
+_VARIABLE_START = re.compile(r"%(?=[^\W\d][\w()]*[%:])")
+"""The Command Prompt replaces `%NAME%` even between quotes."""
+
 
 def format_command(arguments: Iterable[str]) -> str:
-    """The `scenivid` command with these arguments, quoted for PowerShell on Windows and for sh elsewhere."""
+    """The `scenivid` command with these arguments, quoted for Windows' Command Prompt, or else for sh."""
     words = ["scenivid", *arguments]
-    return " ".join(map(_powershell_quote, words)) if sys.platform == "win32" else shlex.join(words)
+    return " ".join(map(_quote_for_cmd, words)) if sys.platform == "win32" else shlex.join(words)
 
 
-def _powershell_quote(word: str) -> str:
-    """Quote an argument for PowerShell, which also ends a quotation at typographic quotes."""
+def _quote_for_cmd(word: str) -> str:
     if re.fullmatch(r"[\w.:/\\-]+", word, re.ASCII):
         return word
-    return "'" + re.sub("['‘’‚‛]", r"\g<0>\g<0>", word) + "'"
+    return "^%".join(map(_double_quote, _VARIABLE_START.split(word)))
+
+
+def _double_quote(text: str) -> str:
+    """Backslashes are doubled before a quote, which they would otherwise escape."""
+    return '"' + re.sub(r'(\\+)(?="|\Z)', r"\1\1", text).replace('"', '""') + '"'

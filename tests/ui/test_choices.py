@@ -83,10 +83,10 @@ def test_a_request_without_a_style_draws_nothing_in_the_part_that_stays_as_filme
     assert Choices.from_json({"only": "people", "sky": "dusk"}).sky == "dusk"
 
 
-def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_on_windows_the_command_line_is_the_command_prompts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     line = Choices().command(r"C:\clips\it’s $(x) & 'y'.mp4", r"C:\out.mp4", False)
-    assert line.startswith(r"scenivid stylize 'C:\clips\it’’s $(x) & ''y''.mp4' C:\out.mp4 --style anime ")
+    assert line.startswith(r"""scenivid stylize "C:\clips\it’s $(x) & 'y'.mp4" C:\out.mp4 --style anime """)
 
 
 @pytest.mark.parametrize(

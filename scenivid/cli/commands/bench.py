@@ -47,7 +47,7 @@ _HEADINGS = {
 @click.option(
     "--plot",
     "plot_path",
-    type=click.Path(dir_okay=False, path_type=Path),
+    type=NonEmptyPath(dir_okay=False),
     metavar="FILE.svg",
     help="Plot processing time against frame size.",
 )

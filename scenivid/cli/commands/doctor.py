@@ -10,6 +10,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
+from scenivid.cli.parameters import NonEmptyPath
 
 if TYPE_CHECKING:
     from scenivid.cli.doctor import Finding
@@ -18,7 +19,7 @@ _COLOURS = {"ok": "green", "missing": "yellow", "fix": "red"}
 
 
 @click.command("doctor", cls=Command, examples=("scenivid doctor",))
-@click.argument("folders", metavar="[FOLDER]...", nargs=-1, type=click.Path(path_type=Path))
+@click.argument("folders", metavar="[FOLDER]...", nargs=-1, type=NonEmptyPath())
 @click.option("--thorough", is_flag=True, help="Also import torch and all optional packages (slow).")
 @click.option(
     "--gpu",

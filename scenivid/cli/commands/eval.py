@@ -34,7 +34,7 @@ def command() -> None:
     """
 
 
-_PATH = click.Path(path_type=Path)
+_PATH = NonEmptyPath()
 _SMALLER_SIDE = 960
 """The --long-side to suggest when memory runs out. RAFT's memory grows with its fourth power."""
 _HEADINGS = {

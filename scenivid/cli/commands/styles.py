@@ -148,7 +148,7 @@ def _format_field(value: object) -> str:
 
 
 @command.command("import", cls=Command, examples=("scenivid styles import my_style.safetensors --as mine",))
-@click.argument("file", type=click.Path(path_type=Path))
+@click.argument("file", type=NonEmptyPath())
 @click.option("--as", "name", help="Name of the new style. [default: from the file name]")
 def import_(file: Path, name: str | None) -> None:
     """Install FILE as a style: a .toml or .onnx file, scenivid weights, or a Scenimefy generator."""
@@ -171,7 +171,7 @@ def import_(file: Path, name: str | None) -> None:
 
 @command.command("export", cls=Command, examples=("scenivid styles export aozora aozora.onnx",))
 @click.argument("name", metavar="NAME|FILE")
-@click.argument("output", metavar="FILE.onnx", type=click.Path(path_type=Path))
+@click.argument("output", metavar="FILE.onnx", type=NonEmptyPath())
 def export(name: str, output: Path) -> None:
     """Export a style's network to ONNX, with dynamic sizes (multiples of 16 for the built-in styles)."""
     from scenivid.styles.onnx.export import export_onnx

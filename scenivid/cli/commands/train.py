@@ -69,7 +69,7 @@ _RULES: Rules = {
 
 @click.command("train", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES,))
 @click.argument("program", type=click.Choice(list(PROGRAMS)))
-@click.argument("inputs", nargs=-1, type=click.Path(path_type=Path))
+@click.argument("inputs", nargs=-1, type=NonEmptyPath())
 @click.option(
     "--frames",
     type=NonEmptyPath(dir_okay=False),
@@ -83,12 +83,8 @@ _RULES: Rules = {
 @click.option(
     "--set", "overrides", multiple=True, metavar="KEY=VALUE", help="Override one setting; repeatable."
 )
-@click.option(
-    "--photos", type=click.Path(path_type=Path), help="For chain, pairs and style: folder of photos."
-)
-@click.option(
-    "--anime", type=click.Path(path_type=Path), help="For chain: folder of images in the target style."
-)
+@click.option("--photos", type=NonEmptyPath(), help="For chain, pairs and style: folder of photos.")
+@click.option("--anime", type=NonEmptyPath(), help="For chain: folder of images in the target style.")
 @click.option(
     "--source",
     type=click.Choice(["stylegan", "painter", "redraw", "diffusers", "folder"]),

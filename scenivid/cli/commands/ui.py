@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -13,6 +12,7 @@ from scenivid.cli import terminal
 from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.options import setting_option
+from scenivid.cli.parameters import NonEmptyPath
 
 _HEADINGS = {
     "Network": "phone host port name multi-user no-key",
@@ -33,9 +33,9 @@ _HEADINGS = {
 @click.option(
     "--port", type=click.IntRange(0, 65535), default=7860, show_default=True, help="0 picks a free port."
 )
-@click.option("--folder", "folders", multiple=True, type=click.Path(path_type=Path),
+@click.option("--folder", "folders", multiple=True, type=NonEmptyPath(),
               help="Allow opening files under this folder by path; repeatable.")  # fmt: skip
-@click.option("--home", type=click.Path(path_type=Path, file_okay=False),
+@click.option("--home", type=NonEmptyPath(file_okay=False),
               help="Folder for jobs and uploads. [default: $SCENIVID_HOME/ui, or the user's state"
                    " directory]")  # fmt: skip
 @click.option("--at-once", type=click.IntRange(1, 16), default=1, show_default=True, help="Concurrent jobs.")
