@@ -13,7 +13,7 @@ from typing import NoReturn
 
 from scenivid.cli.terminal import format_stop_message
 from scenivid.errors import Cancelled
-from scenivid.machine.signals import INTERRUPTED, exit_immediately
+from scenivid.machine.signals import CANCEL_SIGNALS, INTERRUPTED, exit_immediately
 
 GRACE_S = dict.fromkeys(("stylize", "deflicker", "batch", "live"), 1.7) | {"ui": 3.5}
 """Seconds that a command gets to close what is open. The web UI also waits for its requests and its jobs."""
@@ -41,7 +41,7 @@ def resume_hint(hint: Callable[[Sequence[str]], str]) -> Iterator[None]:
 
 @contextmanager
 def stop_watchdog(grace_s: float) -> Iterator[None]:
-    """After the first Ctrl-C, SIGTERM or SIGHUP, give the process `grace_s` seconds to end by itself.
+    """After the first signal to stop, give the process `grace_s` seconds to end by itself.
 
     Python handles signals only between bytecode instructions, so a model that takes a minute per frame, or
     never returns, would delay them; a watchdog thread notices them at once and removes unfinished outputs.
@@ -65,7 +65,7 @@ def stop_watchdog(grace_s: float) -> Iterator[None]:
 
 def _watchdog(receiver: socket.socket, grace_s: float) -> None:
     number = 0
-    while number not in (signal.SIGINT, signal.SIGTERM, getattr(signal, "SIGHUP", None)):  # none on Windows
+    while number not in (signal.SIGINT, *CANCEL_SIGNALS):
         received = receiver.recv(1)
         if not received:  # the command has ended
             return

@@ -20,6 +20,7 @@ from pathlib import Path
 import click
 
 from scenivid.errors import OutputError
+from scenivid.machine.streams import normalize_stream
 from scenivid.progress import ProgressState
 
 _log = logging.getLogger(__name__)
@@ -124,6 +125,7 @@ def configure(*, verbose: bool = False, debug: bool = False) -> None:
     """Set up the standard streams, and send log messages to stderr as text."""
     _open_missing_streams()
     for stream in (sys.stdout, sys.stderr):
+        normalize_stream(stream)
         if isinstance(stream, io.TextIOWrapper):  # Windows' code pages lack most characters
             stream.reconfigure(errors="backslashreplace")
     close()

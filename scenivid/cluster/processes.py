@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import multiprocessing
 import os
-import signal
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -16,7 +15,7 @@ from scenivid.errors import Cancelled
 from scenivid.machine import cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.machine.signals import cancellable
+from scenivid.machine.signals import cancellable, ignore_keyboard_signals
 
 _WAIT_TIMEOUT_S = 1.0
 _GRACE_S = 0.8
@@ -125,7 +124,7 @@ def _temporary_environment(values: Mapping[str, str]) -> Iterator[None]:
 
 def _serve(connection: Connection) -> None:
     """The main function of a worker process: run tasks until the connection closes or one is cancelled."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches every process, but the parent decides
+    ignore_keyboard_signals()
     cache = ModelCache()
     with suppress(EOFError, OSError, Cancelled), cancellable():
         while True:

@@ -1,4 +1,4 @@
-"""Turns SIGTERM and SIGHUP into an exception in the main thread, so that `with` and `finally` clean up."""
+"""Turns requests to stop into an exception in the main thread, so that `with` and `finally` clean up."""
 
 from __future__ import annotations
 
@@ -17,11 +17,23 @@ from scenivid.errors import Cancelled
 
 INTERRUPTED = 130
 """Exit status after Ctrl-C, which Python raises as KeyboardInterrupt by itself."""
+if sys.platform == "win32":
+    KEYBOARD_SIGNALS = (signal.SIGINT, signal.SIGBREAK)
+    CANCEL_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
+else:
+    KEYBOARD_SIGNALS = (signal.SIGINT,)
+    CANCEL_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
+
+
+def ignore_keyboard_signals() -> None:
+    """For a child process: Ctrl-C and Ctrl-Break reach every process, but the parent decides."""
+    for number in KEYBOARD_SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
 
 
 @contextlib.contextmanager
 def cancellable() -> Iterator[None]:
-    """Inside `with`, the first SIGTERM or SIGHUP raises Cancelled; later ones are ignored during clean-up.
+    """Inside `with`, the first SIGTERM, SIGHUP or Ctrl-Break raises Cancelled; later ones are ignored.
 
     A signal that is ignored already (SIGHUP under `nohup`) stays ignored. Outside the main thread, where
     signals can't be handled, it does nothing.
@@ -39,9 +51,8 @@ def cancellable() -> Iterator[None]:
 
     previous = {}
     try:
-        for name in ("SIGTERM", "SIGHUP"):
-            number = getattr(signal, name, None)  # Windows has no SIGHUP
-            if number is not None and signal.getsignal(number) is not signal.SIG_IGN:
+        for number in CANCEL_SIGNALS:
+            if signal.getsignal(number) is not signal.SIG_IGN:
                 previous[number] = signal.signal(number, cancel)
         yield
     finally:

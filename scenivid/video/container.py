@@ -114,14 +114,17 @@ def open_pipe(path: Path) -> Iterator[IO[bytes]]:
     if str(path) == "-":
         yield sys.stdin.buffer
         return
+    # POSIX would wait for a writer, maybe for ever. On Windows, the writer has created the pipe.
+    flags = os.O_BINARY if sys.platform == "win32" else os.O_NONBLOCK
     try:
-        descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)  # else it waits for a writer, maybe for ever
+        descriptor = os.open(path, os.O_RDONLY | flags)
     except OSError as exc:
         raise InputError(f"{path}: can't be read ({exc.strerror})") from exc
     with os.fdopen(descriptor, "rb") as pipe:
-        if not select.select([descriptor], [], [], PIPE_TIMEOUT_S)[0]:
-            raise InputError(f"{path}: no data arrived on this pipe for {PIPE_TIMEOUT_S:g} s")
-        os.set_blocking(descriptor, True)
+        if sys.platform != "win32":
+            if not select.select([descriptor], [], [], PIPE_TIMEOUT_S)[0]:
+                raise InputError(f"{path}: no data arrived on this pipe for {PIPE_TIMEOUT_S:g} s")
+            os.set_blocking(descriptor, True)
         yield pipe
 
 

@@ -57,7 +57,6 @@ def test_json_progress_and_quiet_keep_stdout_empty(run):
     assert run(f"{BATCH} --quiet") == ("", "")
 
 
-@pytest.mark.skipif(os.name == "nt", reason="Windows reports a closed pipe as an invalid argument")
 def test_a_closed_pipe_has_its_own_exit_status():
     reader, writer = os.pipe()
     os.close(reader)

@@ -15,7 +15,8 @@ from small_runs import SHORT_PIECES, make_clip
 from scenivid.cli import stopping
 from scenivid.engine.resume.work_folder import count_finished_frames
 
-pytestmark = pytest.mark.skipif(os.name == "nt", reason="signals differ there")
+HANG_UP = "SIGBREAK" if os.name == "nt" else "SIGHUP"
+dies_of_signals = pytest.mark.skipif(os.name == "nt", reason="Windows has no death by a signal")
 
 HANGS = """
     import hashlib, sys
@@ -36,6 +37,7 @@ HANGS = """
 """
 
 
+@dies_of_signals
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("how", "number"),
@@ -43,7 +45,7 @@ HANGS = """
         ("pass", signal.SIGINT),
         ("pass", signal.SIGTERM),
         ("hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2 * 10**9)", signal.SIGINT),
-        ("hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2 * 10**9)", signal.SIGHUP),
+        ("hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2 * 10**9)", signal.Signals[HANG_UP]),
     ],
     ids=["Ctrl-C", "SIGTERM", "Ctrl-C in native code", "SIGHUP in native code"],
 )
@@ -60,6 +62,18 @@ def test_a_run_dies_of_a_signal_after_a_short_grace_and_leaves_nothing(
     assert stopping.GRACE_S["stylize"] < 2 and list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.skipif(os.name != "nt", reason="only Windows has Ctrl-Break")
+@pytest.mark.parametrize("how", ["pass", "hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2 * 10**9)"])
+def test_ctrl_break_ends_a_run_and_leaves_nothing(how: str, tmp_path: Path) -> None:
+    press = "import signal, threading; threading.Timer(0.2, signal.raise_signal, [signal.SIGBREAK]).start()"
+    program = textwrap.dedent(HANGS).format(folder=str(tmp_path), how=how)
+    program = program.replace('print("begun", flush=True)', press)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    assert done.returncode == 149 and done.stderr.startswith("stopped")
+    assert list(tmp_path.iterdir()) == []
+
+
+@dies_of_signals
 @pytest.mark.slow
 def test_ctrl_c_ends_a_shells_loop(tmp_path: Path) -> None:
     program = tmp_path / "film.py"
@@ -74,7 +88,7 @@ def test_ctrl_c_ends_a_shells_loop(tmp_path: Path) -> None:
 
 
 STOPS_ITSELF = """
-import os, signal, sys
+import signal, sys
 from scenivid.cli import main, render
 
 shown = render.show_progress
@@ -82,7 +96,7 @@ class Stopping:
     def __init__(self, *rest): self.shows = shown(*rest)
     def __enter__(self):
         tell = self.shows.__enter__()
-        stop = lambda: os.kill(os.getpid(), signal.SIGINT)
+        stop = lambda: signal.raise_signal(signal.SIGINT)
         return lambda done, expected: (tell(done, expected), done == 9 and stop())
     def __exit__(self, *rest): return self.shows.__exit__(*rest)
 render.show_progress = Stopping
@@ -91,7 +105,7 @@ main()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "number"), [("out.mkv", "SIGINT"), ("out/%03d.png", "SIGHUP")])
+@pytest.mark.parametrize(("name", "number"), [("out.mkv", "SIGINT"), ("out/%03d.png", HANG_UP)])
 def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, name: str, number: str) -> None:
     clip, output = make_clip(tmp_path / "in.mkv"), tmp_path / name
     program = SHORT_PIECES.format(frames=4, slow=False) + STOPS_ITSELF.replace("SIGINT", number)

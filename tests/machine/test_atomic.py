@@ -28,15 +28,16 @@ ENDED = """
         with cancellable():
             atomic.create_temp_file(Path({folder!r}) / "out.mp4")
             atomic.create_temp_folder(Path({folder!r}) / "frames")
-            os.kill(os.getpid(), signal.{name})
+            signal.raise_signal(signal.{name})
             print("not reached")
     except Cancelled as stop:
         sys.exit(stop.status)
 """
 
 
-@pytest.mark.skipif(os.name == "nt", reason="signals differ there")
-@pytest.mark.parametrize(("name", "status"), [("SIGTERM", 143), ("SIGHUP", 129)])
+@pytest.mark.parametrize(
+    ("name", "status"), [("SIGTERM", 143), ("SIGBREAK", 149) if os.name == "nt" else ("SIGHUP", 129)]
+)
 def test_a_signal_leaves_nothing_behind(tmp_path: Path, name: str, status: int) -> None:
     program = textwrap.dedent(ENDED).format(folder=str(tmp_path), name=name)
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
@@ -44,27 +45,25 @@ def test_a_signal_leaves_nothing_behind(tmp_path: Path, name: str, status: int) 
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.skipif(os.name == "nt", reason="signals differ there")
 def test_only_the_first_signal_is_raised_and_the_old_handling_comes_back() -> None:
     before = signal.getsignal(signal.SIGTERM)
     tidied = False
     with pytest.raises(Cancelled), cancellable():
         try:
-            os.kill(os.getpid(), signal.SIGTERM)
+            signal.raise_signal(signal.SIGTERM)
         finally:
-            os.kill(os.getpid(), signal.SIGTERM)
+            signal.raise_signal(signal.SIGTERM)
             tidied = True
     assert tidied and signal.getsignal(signal.SIGTERM) == before
 
 
-@pytest.mark.skipif(os.name == "nt", reason="signals differ there")
 def test_an_ignored_signal_stays_ignored() -> None:
-    before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
     try:
         with cancellable():
-            os.kill(os.getpid(), signal.SIGHUP)
+            signal.raise_signal(signal.SIGTERM)
     finally:
-        signal.signal(signal.SIGHUP, before)
+        signal.signal(signal.SIGTERM, before)
 
 
 def test_in_another_thread_signals_are_left_alone() -> None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import signal
 import subprocess
 import sys
 import threading
@@ -27,6 +26,7 @@ from safetensors.numpy import load, save
 
 from scenivid.machine.cores import allocate_threads
 from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
+from scenivid.machine.signals import ignore_keyboard_signals
 
 PROVIDER = "OpenVINO"
 Arrays = Mapping[str, NDArray[Any]]
@@ -156,7 +156,7 @@ def _watch(max_bytes: int) -> None:
 
 def _serve(path: str, max_bytes: str) -> None:
     """Answer each message with the signature, and with the output if it has inputs."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
+    ignore_keyboard_signals()
     threading.Thread(target=_watch, args=(int(max_bytes),), daemon=True).start()
     answers, network = os.fdopen(os.dup(1), "wb"), None
     os.dup2(2, 1)  # keep OpenVINO's own output out of the answers

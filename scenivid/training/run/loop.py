@@ -29,6 +29,7 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import Cancelled, DivergedError
+from scenivid.machine.signals import KEYBOARD_SIGNALS
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import CHECKPOINT, CheckpointRotation, resume
 from scenivid.training.run.distributed import World
@@ -44,12 +45,12 @@ _log = logging.getLogger(__name__)
 
 @contextmanager
 def capture_stop_signals() -> Iterator[list[int]]:
-    """Record SIGINT and SIGTERM in the yielded list. A repeated signal goes to the previous handler."""
+    """Record Ctrl-C, Ctrl-Break and SIGTERM in the yielded list. A repeat goes to the previous handler."""
     signals: list[int] = []
     if threading.current_thread() is not threading.main_thread():
         yield signals
         return
-    previous_handlers = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
+    previous_handlers = {number: signal.getsignal(number) for number in (*KEYBOARD_SIGNALS, signal.SIGTERM)}
 
     def record(number: int, _: FrameType | None) -> None:
         signals.append(number)

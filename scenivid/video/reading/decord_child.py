@@ -88,7 +88,8 @@ def _view(frame: Any) -> Any:
 
 
 def _main() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process handles Ctrl-C
+    for name in {"SIGINT", "SIGBREAK"}.intersection(dir(signal)):  # the main process handles the keyboard
+        signal.signal(getattr(signal, name), signal.SIG_IGN)
     with contextlib.suppress(ImportError, ValueError, OSError):
         import resource
 

@@ -14,6 +14,7 @@ from av.video.format import VideoFormat
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
+from scenivid.machine.streams import normalize_stream
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import component_bits, output_tags
@@ -75,6 +76,7 @@ class StandardOutput:
         """Raises ConfigError where it is a terminal, or where there is none."""
         if sys.stdout is None or sys.__stdout__ is None:
             raise ConfigError("standard output is not available: name a file")
+        normalize_stream(sys.stdout)
         if sys.stdout.isatty():
             raise ConfigError("the standard output is a terminal: pipe it into a program, or name a file")
         self._file: IO[bytes] = sys.stdout.buffer
