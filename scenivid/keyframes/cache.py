@@ -16,7 +16,7 @@ from scenivid.engine.resume.fingerprint import content_digest, identify_by_sampl
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.compiled_cache import entry_name, model_cache
-from scenivid.machine.paths import cache_dir
+from scenivid.machine.paths import private_dir
 
 _DIGEST_SALT = 7
 """Part of every digest. It must not change: a resumed run recognises its inputs across releases by them."""
@@ -46,7 +46,7 @@ def cache_path(source: Path, settings: StylizeSettings, key: Iterable[object]) -
     for part in chain(video, _distinguish(video, source, settings.lut), key):
         data = part if isinstance(part, bytes) else repr(part).encode()
         digest.update(f"{len(data)} ".encode() + data)
-    return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD_VERSION}.npz"
+    return private_dir("painted") / f"{digest.hexdigest()[:24]}.{_METHOD_VERSION}.npz"
 
 
 def load_manifest(index: Path) -> IndexManifest | None:

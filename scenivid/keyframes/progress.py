@@ -17,7 +17,7 @@ from pathlib import Path
 
 from scenivid.errors import OutputError
 from scenivid.machine.atomic import write_file
-from scenivid.machine.paths import cache_dir
+from scenivid.machine.paths import private_dir
 from scenivid.progress import Meter, ProgressDisplay, ProgressState, show_steps
 
 CELS, FLOW, FACES = "animating the figures", "following the painting", "following the painting's faces"
@@ -164,7 +164,7 @@ def _share_done(state: ProgressState) -> float:
 
 
 def _costs_file() -> Path:
-    return cache_dir() / "painted" / "step-costs.json"
+    return private_dir("painted") / "step-costs.json"
 
 
 def _load_costs() -> dict[str, float]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
+import threading
 import zlib
 from contextlib import suppress
 from dataclasses import dataclass
@@ -16,7 +17,7 @@ from pathlib import Path
 from scenivid.errors import ScenividError
 from scenivid.machine import atomic
 from scenivid.machine.file_version import file_version
-from scenivid.machine.paths import cache_dir, cached_by_file
+from scenivid.machine.paths import cache_dir, cached_by_file, make_private, private_dir
 
 _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
@@ -24,12 +25,17 @@ _MAX_CUT_BYTES = 128 << 10
 """The same for cuts: a few thousand lists, so that trimming the folder stays quick."""
 _MAX_MATTE_BYTES = 1 << 30
 """The same for mattes: a few hours of video."""
+_MAX_UNSAVED_BYTES = 256 << 20
+"""Limit of the entries that stay in memory because they can't be written: about an hour of mattes."""
 _SMALL_FILE_BYTES = 1 << 20
 _LARGE_FILE_BYTES = 32 << 20
 """The sizes from which a process remembers a file's digest, and from which that is kept on disk."""
 _CHECKSUM_BYTES = 4
 _NAME_LENGTH = 32
 """Hexadecimal digits of an entry's name."""
+_unsaved: dict[tuple[CompiledCache, str], bytes] = {}
+"""Those entries by their cache and name, the oldest first."""
+_unsaved_lock = threading.Lock()
 
 
 @dataclass(frozen=True)
@@ -38,6 +44,10 @@ class CompiledCache:
 
     folders: tuple[Path, ...]
     max_bytes: int
+    is_private: bool = True
+    """Whether entries are written only to a folder that is closed to other users."""
+    keeps_unsaved: bool = False
+    """Whether entries that can't be written stay in memory, because this process will need them again."""
 
     def read(self, name: str) -> bytes | None:
         """The content of an entry; None unless it is intact, because damaged code would crash the process."""
@@ -49,29 +59,42 @@ class CompiledCache:
                     with suppress(OSError):
                         os.utime(folder / name)
                     return content
-        return None
+        return _unsaved.get((self, name))
 
     def write(self, name: str, content: bytes) -> None:
         """Store an entry if that is possible. Several processes may do so at once."""
-        if (folder := self.find_writable_folder()) is None:
-            return
-        with suppress(OSError, ScenividError):
-            part = atomic.create_temp_file(folder / name)
-            try:
-                part.write_bytes(_checksum(name, content) + content)  # the checksum makes fsync needless
-                part.replace(folder / name)
-            finally:
-                atomic.discard(part)
-            _trim(folder, self.max_bytes)
+        if not self._save(name, content) and self.keeps_unsaved:
+            with _unsaved_lock:
+                _unsaved[self, name] = content
+                while sum(map(len, _unsaved.values())) > _MAX_UNSAVED_BYTES:
+                    del _unsaved[next(iter(_unsaved))]
 
     def find_writable_folder(self) -> Path | None:
         """Create and return the folder for new entries; None if there is none."""
         for folder in self.folders:
             with suppress(OSError, ScenividError):
                 folder.mkdir(parents=True, exist_ok=True)
+                if self.is_private:
+                    make_private(folder)
                 atomic.discard(atomic.create_temp_file(folder / "probe"))  # `os.access` ignores Windows' ACLs
                 return folder
         return None
+
+    def _save(self, name: str, content: bytes) -> bool:
+        if (folder := self.find_writable_folder()) is None:
+            return False
+        try:
+            part = atomic.create_temp_file(folder / name)
+            try:
+                part.write_bytes(_checksum(name, content) + content)  # the checksum makes fsync needless
+                part.replace(folder / name)
+            finally:
+                atomic.discard(part)
+        except (OSError, ScenividError):
+            return False
+        with suppress(OSError):  # another process may be trimming, too
+            _trim(folder, self.max_bytes)
+        return True
 
 
 def model_cache() -> CompiledCache:
@@ -83,7 +106,7 @@ def kernel_cache() -> CompiledCache:
     """The cache of kernels: in `$NUMBA_CACHE_DIR` if that is set, and in the user's cache folder."""
     chosen = os.environ.get("NUMBA_CACHE_DIR")
     first = [Path(chosen, "scenivid-kernels")] if chosen else []
-    return CompiledCache((*first, *_user_folders("kernels")), _MAX_BYTES)
+    return CompiledCache((*first, *_user_folders("kernels", is_private=False)), _MAX_BYTES, is_private=False)
 
 
 def cut_cache() -> CompiledCache:
@@ -93,7 +116,7 @@ def cut_cache() -> CompiledCache:
 
 def matte_cache() -> CompiledCache:
     """The cache of the mattes of `--object`."""
-    return CompiledCache(_user_folders("mattes"), _MAX_MATTE_BYTES)
+    return CompiledCache(_user_folders("mattes"), _MAX_MATTE_BYTES, keeps_unsaved=True)
 
 
 def entry_name(*inputs: object) -> str:
@@ -139,9 +162,9 @@ _hash_once = cached_by_file(hash_file)
 """A run asks for the digest of each model several times."""
 
 
-def _user_folders(kind: str) -> tuple[Path, ...]:
+def _user_folders(kind: str, is_private: bool = True) -> tuple[Path, ...]:
     try:
-        return (cache_dir() / "compiled" / kind,)
+        return (private_dir(kind) if is_private else cache_dir() / "compiled" / kind,)
     except ScenividError:  # there is no home folder
         return ()
 

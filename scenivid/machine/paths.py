@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 import sys
 import tempfile
 from collections.abc import Callable
+from contextlib import suppress
 from functools import lru_cache, wraps
 from pathlib import Path
 from typing import TypeVar
@@ -58,6 +60,40 @@ def misnamed_config(path: Path) -> str | None:
 def state_dir() -> Path:
     """The folder for jobs and records of outputs: `$SCENIVID_HOME`, or `~/.local/state/scenivid` (XDG)."""
     return _scenivid_home() or platformdirs.user_state_path(_NAME, appauthor=False)
+
+
+def private_dir(name: str) -> Path:
+    """Create and return a folder for what is derived from footage. Only the user can enter it.
+
+    The other such folders become private too, since releases up to 2.1 left them open. A folder that can't be
+    created is reported by whoever writes into it.
+    """
+    cache, state = cache_dir(), state_dir()
+    folders = {
+        "models": cache / "compiled" / "models",  # with the digests of sources
+        "cuts": cache / "compiled" / "cuts",
+        "mattes": cache / "compiled" / "mattes",
+        "painted": cache / "painted",
+        "sheets": data_dir() / "sheets",
+        "renders": state / "renders",
+        "ui": state / "ui",
+    }
+    for folder in folders.values():
+        if folder is folders[name] or os.path.isdir(folder):  # noqa: PTH112 (`Path.is_dir` can raise)
+            with suppress(OSError):
+                make_private(folder)
+    return folders[name]
+
+
+def make_private(folder: Path) -> None:
+    """Create a folder if necessary, and close it to other users. On Windows, it inherits its parent's rights.
+
+    Raises:
+        OSError: it can't be created, or it is open and belongs to another user.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    if (mode := folder.stat().st_mode) & (stat.S_IRWXG | stat.S_IRWXO):
+        folder.chmod(mode & stat.S_IRWXU)
 
 
 def torch_hub_dir() -> Path:

@@ -71,9 +71,7 @@ class ObjectSource:
     @cached_property
     def identity(self) -> object:
         """All that determines the frames."""
-        info = self.reader.info
-        read_as = info.names, info.color.tone_map, self._reading.deinterlace
-        return identify_input(info.path), self.starts.count, read_as, self._lut and file_digest(self._lut)
+        return self._identify()
 
     def frame_at(self, time_s: Fraction) -> int:
         """The frame that a time names. Raises `ConfigError` if that is beyond the end."""
@@ -91,11 +89,24 @@ class ObjectSource:
         return float(info.duration or self.starts.seconds(frame - 1) + 1 / info.rate_hz)
 
     def read(self, frames: Sequence[int]) -> list[Image]:
-        """Read frames in any order. A damaged one is replaced by the nearest of the others."""
-        indices = sorted(set(frames))
+        """Read frames in any order. A damaged one is replaced by the nearest of the others.
+
+        Raises:
+            InputError: none can be read, or they are no longer those of `identity`.
+        """
+        indices, identity, path = sorted(set(frames)), self.identity, self.reader.info.path
         with closing(read_frames(self.reader, indices, self.size, self._reading, self._lut)) as clips:
             images = {index: to_uint8(np.dstack(list(read_rgb(clip, self.size)))) for index, clip in clips}
+        if self._identify() != identity:
+            raise InputError(f"{path} or its LUT was changed while --object read it: run the command again")
         if not images:
-            path, time_s = self.reader.info.path, self.seconds(frames[0])
-            raise InputError(f"{path}: --object can't read the frames at {time_s:.3f} s")
+            raise InputError(f"{path}: --object can't read the frames at {self.seconds(frames[0]):.3f} s")
         return [images[one if one in images else min(images, key=lambda at: abs(at - one))] for one in frames]
+
+    def _identify(self) -> object:
+        info = self.reader.info
+        read_as = info.names, info.color.tone_map, self._reading.deinterlace
+        try:
+            return identify_input(info.path), self.starts.count, read_as, self._lut and file_digest(self._lut)
+        except OSError as exc:
+            raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc

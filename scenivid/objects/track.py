@@ -108,7 +108,7 @@ class ObjectTrack:
             found: set[int] = set()
             self._track_all(self._plan(places), progress)
             for place in places:
-                if (numbers := _list_found(self._name(place))) is None:  # the cache can't be written
+                if (numbers := _list_found(self._name(place))) is None:  # the cache has been trimmed
                     numbers = [at for at, one in enumerate(self._get(place).mattes) if one is not None]
                 found.update(place.frames[number] for number in numbers)
         runs = (list(run) for is_found, run in groupby(frames, found.__contains__) if is_found)

@@ -11,7 +11,7 @@ from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.machine.addresses import LOOPBACK_HOSTS, local_url
-from scenivid.machine.paths import state_dir
+from scenivid.machine.paths import private_dir
 from scenivid.ui.service import UiService, open_service
 from scenivid.ui.sources import resolve_folders
 
@@ -93,7 +93,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     from scenivid.machine.serving import http_server, listen, run_until_interrupted
     from scenivid.ui.access import publish_address
 
-    home = settings.home or state_dir() / "ui"
+    home = settings.home or private_dir("ui")
     folders = resolve_folders(settings.folders)
     with (
         ThreadPoolExecutor(1, "scenivid-warm-up") as background,  # ends last, as it may be compiling

@@ -21,6 +21,7 @@ from scenivid.exports.export import Export
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.machine import locks
+from scenivid.machine.paths import make_private
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import card_of, entries
 from scenivid.ui.choices import (
@@ -316,6 +317,8 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
     """
     storage = Storage(home)
     home.mkdir(parents=True, exist_ok=True, mode=0o700)
+    with contextlib.suppress(OSError):  # some file systems have no permissions
+        make_private(home / "users")  # --home may name a folder that others use too
     with locks.hold(home / "server.lock") as locked:
         if not locked:
             raise ConfigError(f"another scenivid ui is using {home}: stop it, or pass a different --home")

@@ -1,7 +1,10 @@
+from dataclasses import replace
+from functools import partial
+
 import pytest
 from things import ColourSam
 
-from scenivid.machine.compiled_cache import CompiledCache
+from scenivid.machine.compiled_cache import matte_cache
 from scenivid.objects import sam, track
 
 
@@ -9,7 +12,7 @@ from scenivid.objects import sam, track
 def cache(tmp_path, monkeypatch):
     """The folder of this test's mattes."""
     folder = tmp_path / "mattes"
-    monkeypatch.setattr(track, "matte_cache", lambda: CompiledCache((folder,), 1 << 30))
+    monkeypatch.setattr(track, "matte_cache", partial(replace, matte_cache(), folders=(folder,)))
     return folder
 
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from things import BLUE, RADIUS, RATE, RED, ColourSam, disc_mask, make_video, point_at
 
-from scenivid.errors import Cancelled, ConfigError
+from scenivid.errors import Cancelled, ConfigError, InputError
 from scenivid.objects import sam
 from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit
@@ -158,9 +158,29 @@ def test_interrupted_tracking_continues_with_the_same_result(video, model, cache
     assert 0 < model.encoded < samples / 2
 
 
-def test_a_cache_that_cannot_be_written_costs_only_time(video, model, cache):
+def test_nothing_is_tracked_twice_although_the_cache_cannot_be_written(video, model, cache):
     cache.write_text("a file")
     assert [span.frames for span in open_track(video).follow()] == [range(15), range(27, 117)]
+    again = open_track(video)
+    assert all(lies_on(again.matte(27 + index), 20 + index, 60) for index in range(90))
+    assert model.encoded <= 20
+
+
+@pytest.mark.parametrize("knows_cuts", [True, False])
+def test_nothing_of_a_file_that_replaces_the_source_is_cached_for_the_source(tmp_path, model, knows_cuts):
+    shots = [SHOTS[0], (60 + knows_cuts, SHOTS[2][1])]  # each case has its own entry in the cache of cuts
+    video, click = make_video(tmp_path / "in.mkv", shots), point_at(100, 30, 0)
+    original = shutil.copy(video, tmp_path / "original.mkv")
+    track = open_track(video, click)
+    track.follow(range(5))
+    if knows_cuts:
+        track.source.cuts.between(0, 74)
+    make_video(video, [(40, SHOTS[0][1]), (36, SHOTS[1][1])])
+    with pytest.raises(InputError, match="was changed"):
+        track.follow()
+    track = open_track(original, click)
+    assert track.source.cuts.between(0, 74) == [15]
+    assert all(lies_on(track.matte(15 + index), 20 + index, 60) for index in range(60))
 
 
 def test_further_clicks_in_a_frame_reuse_its_features(video, model):

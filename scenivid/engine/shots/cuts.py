@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 import zlib
 from collections.abc import Generator, Iterator, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from copy import copy
 from fractions import Fraction
 from functools import cached_property, lru_cache
@@ -117,7 +117,7 @@ class SourceCuts:
                 yield frame
         finally:
             if self._source.seconds is not None:
-                cut_cache().write(self._key, zlib.compress(self._load().tobytes()))
+                self._save()
 
     def close(self) -> None:
         """End a search that `begins_shot` has left open. Closing the source does so too."""
@@ -154,8 +154,19 @@ class SourceCuts:
         with closing(read_frames(source, frames, thumbnail_size(source.info), self._reading, None)) as read:
             yield from self.record(clip for _, clip in read)
 
+    def _save(self) -> None:
+        """Cache what is known, unless it may come from a file that has replaced the source."""
+        with suppress(OSError):
+            if self._key == self._identify():
+                cut_cache().write(self._key, zlib.compress(self._load().tobytes()))
+                return
+        _shared_states.cache_clear()
+
     @cached_property
     def _key(self) -> str:
+        return self._identify()
+
+    def _identify(self) -> str:
         info = self._source.info
         read_as = info.frames, info.names, self._reading.deinterlace, self._lut and file_digest(self._lut)
         return entry_name(identify_input(info.path), read_as, file_checksum(detection.__file__))

@@ -32,7 +32,7 @@ from scenivid.engine.resume.journal import Boundary, ShotStart
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError, ScenividError, join_names
 from scenivid.machine import atomic
-from scenivid.machine.paths import state_dir
+from scenivid.machine.paths import private_dir
 from scenivid.options import LOOK_OPTIONS, OPTIONS
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_numbered
@@ -250,7 +250,7 @@ def _path_key(target: Path) -> str:
 
 def _record_file(key: object) -> Path:
     name = digest_json(key)
-    return state_dir() / "renders" / name[:2] / f"{name}.json"  # small folders are quick to prune
+    return private_dir("renders") / name[:2] / f"{name}.json"  # small folders are quick to prune
 
 
 def _load(key: object) -> dict[str, Any] | None:

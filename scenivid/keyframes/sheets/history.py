@@ -50,7 +50,7 @@ def _read_history(file: Path) -> list[Times]:
 
 
 def _history_file(source: Path) -> Path:
-    folder = paths.data_dir() / "sheets"
+    folder = paths.private_dir("sheets")
     _move_out_of_cache(folder)
     return folder / _file_name(cache_path(source.resolve(), StylizeSettings(), ["sheets"]))
 
@@ -62,7 +62,7 @@ def _file_name(cached: Path) -> str:
 
 def _move_out_of_cache(folder: Path) -> None:
     """Move the histories that releases up to 1.10 kept in the cache. Its other JSON files hold objects."""
-    for cached in (paths.cache_dir() / "painted").glob("*.json"):
+    for cached in paths.private_dir("painted").glob("*.json"):
         with suppress(*_ERRORS):  # the file then stays, and the next call tries again
             if read_header(cached, 1) == b"[":
                 file = folder / _file_name(cached)

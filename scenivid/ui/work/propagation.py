@@ -19,7 +19,7 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.keyframes.progress import open_keyframe_meter
 from scenivid.machine.atomic import write_file
-from scenivid.machine.paths import cache_dir
+from scenivid.machine.paths import private_dir
 from scenivid.progress import Meter, ProgressDisplay, ProgressState
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
@@ -146,7 +146,7 @@ def keyframe_coverage(stem: str) -> dict[str, Any] | None:
 
 
 def _file(stem: str) -> Path:
-    return cache_dir() / "painted" / f"{stem}.json"
+    return private_dir("painted") / f"{stem}.json"
 
 
 def engine_settings(source: Path, choices: Choices, device: str, files: Files = NO_FILES) -> StylizeSettings:
