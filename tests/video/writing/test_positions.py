@@ -66,6 +66,22 @@ https://example.org/?q=48%2E8577%2C2%2E2950
 {48.8577 2.2950}Hello
 48.86 N\N2.29 E
 48&#46;8577 2&#46;2950
+48.86 n, 2.29 e
+151.21 e 33.87 s
+Está a 40,42 norte, 3,70 oeste.
+34,60 sur 58,38 oeste
+Nous sommes à 48,86 nord, 2,29 est.
+48°51'N 2°17'E
+'48.86N' '2.29E'
+位置N48.86 E2.29です
+1954N 07530W
+S 3352 E 15112
+N 4851 E 1217
+4800N 1200E
+4851n 00217e
+IMG_48.86N-2.29E.jpg
+ISO 100 lat: 48 deg 51
+Fue quizás 1999 o 2000, en 48.86 N 2.29 E.
 """
 ORDINARY = r"""
 It costs 12.50, or 13.75 with tax.
@@ -99,6 +115,39 @@ How long? 2.50 hours. Give me some latitude, 5 minutes.
 F/2.8, SS 320.00, ISO 100, EV -0.3, H 12.50m
 <font size="28" color="#112233">Hello</font> https://example.org/watch?v=a1B2c3
 """
+DIALOGUE = {
+    "Spanish": ["Fue quizás {} o {}.", "¿Tres días? {} o {}, no más.", "El Nº {} o {}.", "{} o {} años más."],
+    "Portuguese": ["Três, {} e {}.", "Entre {} e {}, só isso.", "Nós, {} e {}.", "O n.º {} e {}."],
+    "French": [
+        "Après {}, est-ce {} ?",
+        "{} est {}, n'est-ce pas ?",
+        "Le n° {} est {}.",
+        "{} et {}, s'il veut.",
+    ],
+    "Italian": ["Tra {} e {}, s'intende.", "Era {} o {}? Sì.", "Forse {} o {}, né più né meno."],
+    "German": ["Ich weiß: {}, o {}!", "Schön {}, O {}!", "Gibt's {}? O, {}!", "Von {} bis {} im Süden."],
+    "English": ["It's {}, e.g. {}.", "That's {}. O, {}!", "Go north {} or {} times.", "It's {}, W. {}."],
+    "Polish": ["Był {}, w {} są inni.", "Może {}, o {} się nie martw.", "Ktoś {} w {}."],
+    "Czech": ["Byl u nás {}, o {} později.", "{} o {} až sem.", "Napiš {} o {}."],
+    "Turkish": ["Bugün {}, o {} dedi.", "Dün {}, o {}.", "{} o {} sıra."],
+    "Vietnamese": ["Đến {}, e {} thôi.", "Gần {} e {} nữa.", "{} e {} số."],
+    "Russian": ["С {} о {}.", "Это было в {} или {}."],
+    "Japanese": ["{}年か{}年でした。", "北へ{}、東へ{}。"],
+}
+NUMBERS = [("1999", "2000"), ("1500", "25000"), ("2450", "3725"), ("10.30", "11.45"), ("12,50", "13,75")]
+REMARKS = """
+Os anos 1990 e 2000s.
+S 1999 o 2000 víc.
+S 2450 o 3725 víc.
+Sur 1000, est 2000 ?
+1000 sur 2000 est la moitié.
+ENTRE 1990 E 2000, S. PAULO CRESCEU.
+Dostał 20 lat: 10 za napad.
+Le prélat: 5 fois.
+Tiene una longitud: 2,50 metros.
+Breite 2,50 Zentimeter.
+Corrió 9,5812 segundos, y ella 10,4923 segundos.
+"""
 
 
 @pytest.mark.parametrize("text", POSITIONS.strip().splitlines())
@@ -110,6 +159,19 @@ def test_ordinary_numbers_are_no_position_alone_or_together():
     lines = ORDINARY.strip().splitlines()
     assert [line for line in lines if reads_as_position(line)] == []
     assert not reads_as_position("\nAnd then:\n".join(lines))
+
+
+@pytest.mark.parametrize("language", DIALOGUE)
+def test_dialogue_is_no_position_and_hides_none(language):
+    lines = [line.format(*numbers) for line in DIALOGUE[language] for numbers in NUMBERS]
+    assert [line for line in (*lines, *map(str.upper, lines)) if reads_as_position(line)] == []
+    for position in "48.86 N 2.29 E", "S33.87 E151.21", "4851N 00217E", "48.8577, 2.2950":
+        assert all(reads_as_position(f"{line} {position} {line}") for line in lines)
+
+
+@pytest.mark.parametrize("text", REMARKS.strip().splitlines())
+def test_a_word_that_is_spelt_like_a_point_of_the_compass_or_a_label_is_no_position(text):
+    assert not reads_as_position(text)
 
 
 def test_the_numbers_of_a_receiver_may_be_far_apart():

@@ -28,10 +28,20 @@ def _any_of(*patterns: str) -> re.Pattern[str]:
 
 _START = r"(?<!\d)(?<!\d\.)"
 """The start of a number, as opposed to a later part of a date or a version."""
+_LETTER = r"[a-zß-öø-ɏḀ-ỿ]"
+"""Of the Latin script. In others, a position may follow a word without a space."""
+_WORD_START = rf"(?<!{_LETTER})(?<!{_LETTER}{{2}}['’])"
+_WORD_END = rf"(?!['’]?{_LETTER})"
+"""An apostrophe joins the parts of "it's" and "n'est"."""
 _UNITS = (
-    r"[kcm]?m(?!/h)|km/h|mph|mi|miles?|ft|feet|(?:kilo|centi|milli)?(?:met(?:er|re)s?|grams?|seconds?)|sec|ms"
-    r"|kg|[kmg]?hz|fps|db|[kmg]b|percent|dollars?|euros?"
+    r"[kcm]?m(?!/h)|km/h|mph|mi|miles?|ft|feet|sec|ms|kg|[kmg]?hz|fps|db|[kmg]b|percent|dollars?|euros?"
+    r"|(?:(?:k|ch|qu)il[oóô]|[cz]ent[ií]|mill?[ií])?"
+    r"(?:m[eè]t(?:ers?|ern|res?|ros?|ri|ry|rów)|grams?|se[ckg][ou]nd(?:s|es?|en|os?|i|y)?)"
 )
+_COMMON_INTEGER = r"(?:1\d{3}|20\d\d|[1-9]\d{1,7}00)"
+"""A year or a round amount."""
+_SHORT_WORD = r"(?:[eosw]|est|este|sur)"
+"""The points of the compass that are also common words, such as "and" and "or"."""
 _AMOUNT = r"(?:\d{1,9}\.\d{1,5}|\d{1,3},\d{1,5}|(?<!\d,)\d{1,9})"
 _ORDINARY = _any_of(
     r"(?<![\d.])\d\d?:[0-5]\d:[0-5]\d(?:[.,:;]\d++(?!\.\d))?",  # a time or a timecode
@@ -40,6 +50,10 @@ _ORDINARY = _any_of(
     rf"{_START}{_AMOUNT} ?(?:[%€]|(?:{_UNITS})\b)(?![ :=]{{0,3}}\d)",  # else the unit is the next number's
     rf"[$€£¥] ?{_AMOUNT}(?![.,;]?\d)",
     r"\bS\d{1,4}E\d{1,4}\b(?![.,]\d)",  # an episode
+    # Two years or amounts with such a word between them. A longitude in degrees and minutes has five digits.
+    rf"(?<![\d.,]){_COMMON_INTEGER}s?\W{{1,3}}{_SHORT_WORD}\W{{1,3}}{_COMMON_INTEGER}(?![.,]?\d)",
+    rf"(?<![\d.,])[1-9]\d{{3}}\W{{1,3}}(?-i:{_SHORT_WORD}) [1-9]\d{{3}}(?![.,]?\d)",
+    r"(?<=\d )(?-i:lat)(?=: \d{1,4} (?!deg|l[on]|[nsd]\b)[a-z])",  # years, in Polish
 )
 _STYLING = _any_of(
     r"\\(?:pos|move|org|fade?|i?clip|t)\([-\d.,\smlb]*",
@@ -68,11 +82,11 @@ _ANGLE = (
     rf"|\d{{1,3}}(?=[ :;,-]\d\d?[ :;,.-]\d))(?: ?{_DEGREES})?(?:\W{{1,3}}{_SEXAGESIMAL}){{0,2}}"
 )
 """A number that is too detailed for a count, with any minutes and seconds."""
-_NORTH = r"(?<![a-z])(?:[NS]|north|south|nord|süd|sud|norte|sur)(?![a-z])"
-_EAST = r"(?<![a-z])(?:[EWO]|east|west|ost|est|ouest|o?este)(?![a-z])"
+_NORTH = rf"{_WORD_START}(?:N(?!\.?°)|S|north|south|nord|süd|sud|norte|sur){_WORD_END}"
+_EAST = rf"{_WORD_START}(?:[EWO]|east|west|ost|est|ouest|o?este){_WORD_END}"
 _GAP = r"\W{0,6}(?:(?:and|by) )?"
 _LABELS = (
-    r"(?<![a-z])(?:gps ?)?(?:lat(?:itud[eo]?)?|lon(?:gitud[eo]?)?|lng|gps|gnss|coord(?:inate)?s?"
+    rf"(?<!{_LETTER})(?:gps ?)?(?:lat(?:itud[eo]?)?|lon(?:gitud[eo]?)?|lng|gps|gnss|coord(?:inate)?s?"
     r"|breite(?:ngrad)?|längengrad|широта|долгота)|[纬緯经経]度|北[纬緯]|[东東][经経]|위도|경도"
 )
 _THREE_DECIMALS = r"\d{1,3}\.(?!\d00\b)\d{3,}+"
