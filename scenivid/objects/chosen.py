@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.imaging.planes import Plane
 from scenivid.objects.carry import read_opacity
 from scenivid.objects.picker import ObjectPicker
@@ -26,6 +26,7 @@ from scenivid.video.random_access import frame_index_at
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
+    from scenivid.engine.people.face_paths import FaceSearch
     from scenivid.perception.people import PeopleModels
     from scenivid.perception.people_parser import Parser
 
@@ -43,6 +44,7 @@ class ObjectTracks:
         self._source = ObjectSource(reader, request.reading, request.settings.lut, request.cut_edits)
         self._picker = ObjectPicker(self._source, str(request.device))
         self._tracks: dict[Selection, ObjectTrack] = {}
+        self._contains_face: dict[ObjectTrack, bool] = {}
         self._lock = threading.Lock()
 
     def list_things(self, has_cels: bool) -> list[Thing]:
@@ -67,18 +69,13 @@ class ObjectTracks:
         self, things: Sequence[Thing], survey: Survey, models: PeopleModels, parser: Parser
     ) -> tuple[list[Thing], Survey]:
         """Find the people whose faces each selection contains, and add those that the survey has missed."""
-        from scenivid.engine.people.face_paths import FaceSearch
-
-        request, assigned = self._request, []
-        settings, path = request.settings, self._source.reader.info.path
-        for thing, (_, track) in zip(things, self._list(settings), strict=True):
-            time_s = Fraction(self._source.seconds(track.frame))
-            search = FaceSearch(path, time_s, request.reading, settings.lut, allow_face_models(settings))
+        assigned = []
+        for thing, (_, track) in zip(things, self._list(self._request.settings), strict=True):
+            search, numbers = self._search_faces(track)
             roles = []
-            for number, place in search.places.items():
-                if contains_face(read_opacity(track.selected), place.head):
-                    survey, role = survey.include(search.read_appearance(number, models, parser))
-                    roles.append(role)
+            for number in numbers:
+                survey, role = survey.include(search.read_appearance(number, models, parser))
+                roles.append(role)
             assigned.append(replace(thing, roles=roles))
         return assigned, survey
 
@@ -104,12 +101,37 @@ class ObjectTracks:
             finished += missing.pop((track, frames), 0)
         return found
 
-    def describe(self, settings: StylizeSettings, frames: range) -> list[str]:
-        """Identify what the objects change in these frames. Once any has `only`, all frames change."""
+    def describe(self, settings: StylizeSettings, frames: range, has_persons: bool) -> list[str]:
+        """Identify what the objects change in these frames.
+
+        Once any has `only`, all frames change. One that contains a face also counts where it isn't found,
+        if the frames have a stage that recognizes people: it adds to the survey, and `only` covers that face.
+        """
         found = self.follow([(settings, frames)])
-        edits = self._list(settings)
-        changes = [f"{track.key} {edit.action} {edit.colour}" for edit, track in edits if found.get(edit)]
+        changes = [
+            f"{track.key} {edit.action} {edit.colour}"
+            for edit, track in self._list(settings)
+            if found.get(edit) or (edit in found and has_persons and self._has_face(track))
+        ]
         return changes + ["only"] * any(edit.action == "only" for edit in found)
+
+    def _has_face(self, track: ObjectTrack) -> bool:
+        if track not in self._contains_face:
+            try:
+                self._contains_face[track] = bool(self._search_faces(track)[1])
+            except CheckpointError:  # without the face models, the run recognizes nobody
+                self._contains_face[track] = False
+        return self._contains_face[track]
+
+    def _search_faces(self, track: ObjectTrack) -> tuple[FaceSearch, list[int]]:
+        """Search the frame of a selection, and list the numbers of the faces that it contains."""
+        from scenivid.engine.people.face_paths import FaceSearch
+
+        settings, path = self._request.settings, self._source.reader.info.path
+        time_s = Fraction(self._source.seconds(track.frame))
+        search = FaceSearch(path, time_s, self._request.reading, settings.lut, allow_face_models(settings))
+        matte = read_opacity(track.selected)
+        return search, [number for number, place in search.places.items() if contains_face(matte, place.head)]
 
     def _list(self, settings: StylizeSettings) -> list[tuple[ObjectEdit, ObjectTrack]]:
         edits = [ObjectEdit.parse(text, settings.start) for text in settings.object or ()]

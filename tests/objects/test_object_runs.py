@@ -1,5 +1,6 @@
 """`--object` in whole runs, with a stand-in for the model."""
 
+import importlib
 import json
 import subprocess
 import sys
@@ -22,6 +23,7 @@ from scenivid.dispatch import stylize_video
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import ConfigError
 from scenivid.objects import sam
+from scenivid.objects.chosen import ObjectTracks
 from scenivid.progress import show_steps
 
 SHOTS = [
@@ -104,6 +106,40 @@ def test_an_entry_applies_only_to_its_shot_and_tracks_only_that(video, model, ca
     assert np.abs(result[20] - FRAMES[20])[core(REDS[20])].max() <= 1
     assert np.abs(result[2] - FRAMES[2])[core(REDS[2])].max() > 5
     assert len(list(cache.iterdir())) == 3  # the selection, and a stretch to either side
+
+
+@pytest.mark.parametrize(
+    ("at", "value"),
+    [
+        ("18f", "61%,62% : keep"),
+        (0.9, " 61%, 62% :keep "),
+        ("18f", "61%,62% @18f : keep"),
+        (1.19, "57%,62%:keep"),
+    ],
+)
+def test_an_entry_selects_in_its_own_frame_however_it_is_written(video, model, at, value):
+    result = render(video, PLAIN, shots=[{"at": at, "object": value}])
+    assert np.abs(result[20] - FRAMES[20])[core(REDS[20])].max() <= 1
+
+
+def test_an_entry_within_the_last_frame_of_a_shot_selects_in_that_shot(video, model):
+    result = render(video, PLAIN, shots=[{"at": 0.38, "object": "34%,31%:keep"}])
+    assert np.abs(result[2] - FRAMES[2])[core(REDS[2])].max() <= 1
+
+
+@pytest.mark.parametrize(("action", "has_face", "copied"), [("only", 1, 0), ("keep", 1, 0), ("only", 0, 8)])
+def test_an_update_that_adds_a_person_renders_the_shots_without_their_matte_too(
+    video, model, monkeypatch, action, has_face, copied
+):
+    monkeypatch.setattr(
+        importlib.import_module("scenivid.engine.build"), "_load_face_models", lambda request: (None, None)
+    )
+    monkeypatch.setattr(ObjectTracks, "_search_faces", lambda *_: (None, [0] * has_face))
+    settings = replace(PLAIN, codec=None, pixel_format=None, update=True, faces="anime")
+    values = [f"{ON_BLUE}:only", f"{ON_RED}:{action}"]
+    steps = values[:1], values, values
+    reports = [scenivid.stylize(video, video.with_name("o.mp4"), settings, object=one) for one in steps]
+    assert [report.frames_copied for report in reports] == [0, copied, 24]
 
 
 def test_an_update_renders_only_the_shots_in_which_a_changed_object_appears(video, model):

@@ -16,10 +16,10 @@ from scenivid.video.frame_clock import FrameClock
 
 _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
 _POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+[sf]?))?")
-FRAME_AFTER_AT = re.compile(r"(?<=@)(?:\d+f|\d+(?::\d+){3})(?=:[^\d]|$)")
+FRAME_AFTER_AT = re.compile(r"(?<=@)(?:\d+f|\d+(?::\d+){3})(?=\s*(?::[^\d]|$))")
 _FILE_AND_POINT = re.compile(rf"(.+):({_NUMBER}%, ?{_NUMBER}%.*)", re.DOTALL)
 _NAMING = re.compile(r"(?:(.*)[:,])?\s*is\s*=(.*)", re.DOTALL | re.IGNORECASE)
-_UNTIMED = re.compile(r"(?<=\d%)(?=:|$)")
+_UNTIMED = re.compile(r"(?<=\d%)\s*(?=:|$)")
 _NAMING_FORM = "a value of its own, such as 40%,30%@7:is=62%,35%@1:05 or 40%,30%@7:is=other"
 FILE_NEEDS_ONE_CAST = "a point can name its file only in `scenivid batch --one-cast`"
 

@@ -36,17 +36,18 @@ class LocalInputs:
     """Returns the same tracks at each call."""
     _renderers: dict[Path, KeyframeRenderer] = field(default_factory=dict)
 
-    def digest(self, look: str, settings: StylizeSettings, frames: range) -> str:
+    def digest(self, look: str, settings: StylizeSettings, frames: range, has_persons: bool) -> str:
         """Identify all that a shot's frames depend on. Without local inputs, that is its `look`.
 
         Args:
             settings: those of the shot, with their times in seconds.
             frames: the source's frames that the run has of the shot. Those of the last have no end.
+            has_persons: `ShotLook.draws_faces`.
         """
         inputs = {
             "named_faces": self._list_namings(settings, frames),
             "carried": self._identify_paint(settings, frames),
-            "object": settings.object and self.open_objects().describe(settings, frames),
+            "object": settings.object and self.open_objects().describe(settings, frames, has_persons),
         }
         inputs = {name: values for name, values in inputs.items() if values}
         return digest_json([look, inputs]) if inputs else look

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from copy import copy
 from dataclasses import asdict, dataclass, field, replace
+from fractions import Fraction
 from functools import cache, cached_property, partial
 from itertools import groupby
 from pathlib import Path
@@ -182,14 +183,14 @@ class ShotPlanner:
 
     def _digest_shot(self, first: int, last: int | None, look: ShotLook | None) -> str:
         """Identify all that determines a shot's frames. None stands for the run's last frame, or its look."""
-        digest = look.digest if look else self._run_look
-        return self._local_inputs.digest(digest, *self._resolve_shot(first, last, look))
+        look = look or self._default_look
+        return self._local_inputs.digest(
+            look.digest, *self._resolve_shot(first, last, look), look.draws_faces
+        )
 
-    def _resolve_shot(
-        self, first: int, last: int | None, look: ShotLook | None
-    ) -> tuple[StylizeSettings, range]:
+    def _resolve_shot(self, first: int, last: int | None, look: ShotLook) -> tuple[StylizeSettings, range]:
         settings = self.settings
-        if look and look.entry:
+        if look.entry:
             settings = resolve_times(self.source, settings_for_entry(settings, look.entry))
         return settings, range(first, sys.maxsize if last is None else last + 1)
 
@@ -203,7 +204,7 @@ class ShotPlanner:
             self._local_inputs.open_objects().follow(resolved)
         marked = []
         for shot, (settings, frames) in zip(shots, resolved, strict=True):
-            digest = self._local_inputs.digest(shot.look.digest, settings, frames)
+            digest = self._local_inputs.digest(shot.look.digest, settings, frames, shot.look.draws_faces)
             start, end = rendered.get((shot.cut, shot.last, digest), (None, None))
             marked.append(replace(shot, earlier=(start,), end=end) if start else shot)
         return marked
@@ -216,6 +217,10 @@ class ShotPlanner:
     @cached_property
     def _run_look(self) -> str:
         return digest_look(self.journal.fingerprint.settings)
+
+    @property
+    def _default_look(self) -> ShotLook:
+        return ShotLook(self._run_look, self.settings.effects.faces > 0)
 
     @cached_property
     def _clock(self) -> FrameClock:
@@ -313,7 +318,13 @@ class ShotPlanner:
             if entry.cut is False and not self._source_cuts.detects(frame):
                 advice = "give the time that `scenivid shots` lists for the shot"
                 self.request.notes.append(f"{entry.place}: there is no cut to remove at that time: {advice}")
-        return {find_shot(frame): entry for frame, entry in entries if entry.options}
+        return {find_shot(frame): self._align(entry, frame) for frame, entry in entries if entry.options}
+
+    def _align(self, entry: ShotEntry, frame: int) -> ShotEntry:
+        """Move an entry to the start of its frame. Its points would otherwise select in the next one."""
+        starts = self._clock.starts
+        is_aligned = starts.frame_at(self._clock.seconds(entry.at)) == frame
+        return entry if is_aligned else replace(entry, at=Fraction(starts.seconds(frame)))
 
     def _list_shots(self, cuts: list[Cut], entries: dict[int, ShotEntry]) -> list[PlannedShot]:
         # Each of a worker's parts plans again, so entries with the same options are resolved once.
@@ -328,7 +339,7 @@ class ShotPlanner:
                 draws_faces = shot.effects.faces > 0 or keeps_faces(self.settings, entry, shot)
                 models = self._face_models if draws_faces else []
                 looks[key] = ShotLook(digest_json([digest, models]), draws_faces, entry)
-        run_look = ShotLook(self._run_look, self.settings.effects.faces > 0)
+        run_look = self._default_look
         assigned = {number: looks.get(entry.look_key, run_look) for number, entry in entries.items()}
         lasts = [*(cut.previous for cut in cuts[1:]), None]
         return [
