@@ -320,7 +320,7 @@ class JobRunner:
                 write_record(record_file, JobRecord(done=current, size=job.output.stat().st_size))
                 return _skipped(job, "already exists")
             settings = replace(settings, overwrite=True)  # it is ours, but may lack frames or faces
-        if interrupted and (self.resume or (has_stopped_run(job.output) and not job.settings.overwrite)):
+        if interrupted and (self.resume or (_may_continue(job.output) and not job.settings.overwrite)):
             settings = replace(settings, resume=True)
         if settings.overwrite != job.settings.overwrite:  # that permits replacing the output, but no run
             protect_stopped_run(job.output, settings.resume, job.settings.overwrite, current)
@@ -370,6 +370,12 @@ def _previous_fingerprint(job: Job) -> Fingerprint | None:
     except OutputError:  # it fails only its own job
         return None
     return record.done or record.begun
+
+
+def _may_continue(output: Path) -> bool:
+    """Whether the run of a killed batch may continue without `resume`."""
+    stopped = interrupted_fingerprint(output)
+    return has_stopped_run(output) and not (stopped and stopped.has_foreign_code)
 
 
 def _record_file(job: Job) -> Path:

@@ -189,10 +189,10 @@ def with_forecast(
 
 def _resume_hint(output: Path) -> str:
     """Describe what remains if the run is stopped now, and how to resume it."""
-    from scenivid.engine.resume.work_folder import count_finished_frames, describe_kept_frames
+    from scenivid.engine.resume.work_folder import count_finished_frames, describe_kept_work
 
     frames = 0 if str(output) == "-" else count_finished_frames(output)
-    return describe_kept_frames(frames) if frames else NOTHING_LEFT
+    return describe_kept_work(output) if frames else NOTHING_LEFT
 
 
 def _forecast_text(source: Path, reading: ReadSettings, frame_s: float, remaining: int) -> str:

@@ -25,18 +25,19 @@ from scenivid.engine.observer import setup_observer
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Boundary, Journal, read_journal
-from scenivid.engine.resume.work_folder import SCAN_FOLDER, render_in_work_folder, settings_for_resume
-from scenivid.engine.run import Report, fingerprint_of, make_report, prepare_settings
+from scenivid.engine.resume.work_folder import SCAN_FOLDER, settings_for_resume
+from scenivid.engine.run import Report, fingerprint_of, make_report, prepare_settings, render_and_publish
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
+from scenivid.engine.shots.record import EarlierOutput
 from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
 from scenivid.progress import ProgressState, show_steps, step_display
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
 from scenivid.video.patterns import check_output
+from scenivid.video.writing.video_track.segments import FRAMES_FOLDER
 
 _PLAN_FILE = "plan.json"
 _POLL_S = 0.5
@@ -61,7 +62,7 @@ class SplitJob:
 
     def open_session(self, journal: Journal, context: WorkerContext, finalize: bool) -> Session:
         """Open a run that continues the progress in `journal`; with `finalize`, it completes the output."""
-        journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
+        journal.finalize, journal.frames_folder = finalize, self.work_folder / FRAMES_FOLDER
         journal.job_folder = self.work_folder
         return Session(
             self.source, self.output, self.settings, journal, None, context.cache, self.earlier, self.lineup
@@ -112,8 +113,8 @@ def stylize_in_parts(
     settings = settings_for_resume(target, prepare_settings(source, settings))
     fingerprint = fingerprint_of(source, settings, lineup=lineup)
 
-    def render(journal: Journal) -> tuple[_Coordinator, SplitPlan | None]:
-        earlier = find_earlier(source, output, target.absolute(), settings, fingerprint)
+    def render(journal: Journal, earlier: EarlierOutput | None) -> Report:
+        earlier = earlier and replace(earlier, path=earlier.path.absolute())
         folder = journal.folder.absolute()
         job = SplitJob(source.absolute(), output.absolute(), settings, folder, fingerprint, earlier, lineup)
         coordinator = _Coordinator(job, journal, pool, progress)
@@ -122,12 +123,14 @@ def stylize_in_parts(
         except BaseException:
             pool.cancel(coordinator.futures)
             raise
-        keep_record(folder, source, output, target, fingerprint)
-        return coordinator, plan
+        return _merge_reports(coordinator, plan, output, time.perf_counter() - started)
 
-    coordinator, plan = render_in_work_folder(target, fingerprint, settings, render)
+    return render_and_publish(source, output, target, settings, fingerprint, render)
+
+
+def _merge_reports(coordinator: _Coordinator, plan: SplitPlan | None, output: Path, seconds: float) -> Report:
     reports = [result for future in coordinator.futures if isinstance(result := future.result(), Report)]
-    last, seconds = reports[-1], time.perf_counter() - started  # the last task has completed the output
+    last = reports[-1]  # the last task has completed the output
     lost = plan.lost if plan else last.frames_lost
     return Report(
         last.frames,

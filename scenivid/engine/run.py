@@ -7,6 +7,7 @@ partial file, only the finished segments in the work folder.
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -17,6 +18,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.resume.finished import find_result, load_finished, mark_finished
 from scenivid.engine.resume.journal import Journal
 from scenivid.engine.resume.work_folder import render_in_work_folder, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
@@ -29,10 +31,10 @@ from scenivid.engine.settings import (
     shot_entries,
 )
 from scenivid.engine.shots.entries import ShotEntry
-from scenivid.engine.shots.record import find_earlier, keep_record
+from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_record
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
-from scenivid.machine import cloud
+from scenivid.machine import atomic, cloud
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
@@ -108,8 +110,8 @@ def stylize(
     Args:
         source: a file, a folder, a named pipe, or `-` for the standard input.
         output: a file, a folder, or `-` for the standard output.
-        stylizer: used in place of `settings.style`. A stopped run recognizes it by its class name and its
-            card, so whatever changes its output, such as a prompt, belongs in the card's `params`.
+        stylizer: used in place of `settings.style`. Its code can't be compared, so a stopped run continues
+            only with `resume=True`, and only with the same class name and card.
         **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
 
     Raises:
@@ -144,8 +146,7 @@ def stylize_cached(
     settings = settings_for_resume(target, prepare_settings(source, settings), stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer, lineup, output)
 
-    def render(journal: Journal) -> tuple[Session, int]:
-        earlier = find_earlier(source, output, target, settings, fingerprint)
+    def render(journal: Journal, earlier: EarlierOutput | None) -> Report:
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if restarts := journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary, journal.shots, journal.seconds = [], None, [], 0.0
@@ -155,15 +156,43 @@ def stylize_cached(
             setup_observer.get()(RunSetup.of(settings, session.resolved))
             session.check_entries()
             frames = session.stylize(progress=progress)
-        if not piped:
-            keep_record(journal.folder, source, output, target, fingerprint)
-        return session, frames
+        return make_report(session, frames, output, time.perf_counter() - started)
 
     if piped:  # the standard output has no work folder
-        session, frames = render(Journal(target, fingerprint))
+        report = render(Journal(target, fingerprint), None)
     else:
-        session, frames = render_in_work_folder(target, fingerprint, settings, render, stylizer)
-    return add_keyframe_time(make_report(session, frames, output, time.perf_counter() - started), settings)
+        report = render_and_publish(source, output, target, settings, fingerprint, render, stylizer)
+    return add_keyframe_time(report, settings)
+
+
+def render_and_publish(
+    source: Path,
+    output: Path,
+    target: Path,
+    settings: StylizeSettings,
+    fingerprint: Fingerprint,
+    render: Callable[[Journal, EarlierOutput | None], Report],
+    stylizer: Stylizer | None = None,
+) -> Report:
+    """Call `render` unless the work folder already holds the finished result, and move that to `target`."""
+    options = {"name": output.name, "audio": settings.audio, "strip_location": settings.strip_location}
+
+    def complete(journal: Journal) -> Report:
+        earlier = find_earlier(source, output, target, settings, fingerprint)
+        if stored := load_finished(journal.folder, options):
+            tuples = {name: tuple(value) for name, value in stored.items() if isinstance(value, list)}
+            report = Report(**stored | tuples | {"output": output})
+        else:
+            report = render(journal, earlier)
+            mark_finished(journal, vars(report), options)
+        replaces = settings.overwrite or (earlier is not None and earlier.state is not None)
+        place = atomic.publish if fingerprint.reads_pipe else atomic.put_in_place  # a pipe can't be repeated
+        with atomic.output_errors(target):
+            place(find_result(journal.folder), target, replaces)
+        keep_record(journal.folder, source, output, target, fingerprint)
+        return report
+
+    return render_in_work_folder(target, fingerprint, settings, complete, stylizer)
 
 
 def prepare_settings(source: Path, settings: StylizeSettings) -> StylizeSettings:

@@ -50,7 +50,7 @@ _log = logging.getLogger(__name__)
 class Session:
     """The open reader, writer and stages of one pass.
 
-    Leaving its `with` block completes the output if `Journal.finalize` is set; `notes` is complete only then.
+    Leaving its `with` block completes the result if `Journal.finalize` is set; `notes` is complete only then.
     """
 
     def __init__(

@@ -5,13 +5,16 @@ from __future__ import annotations
 import atexit
 import contextlib
 import errno
+import hashlib
 import json
 import os
 import shutil
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from scenivid.errors import OutputError
 from scenivid.machine.hidden import is_hidden
@@ -24,10 +27,19 @@ _MAX_PATH = 259 if os.name == "nt" else 32_767
 """Longest path, in characters, that Windows opens by default."""
 _TEMP_PATH_EXTRA = 40
 """Number of characters by which the longest temporary path exceeds the output's path."""
+_MAX_NAME_BYTES = 200
+"""Length of an output's name within a hidden one, whose limit is 255 bytes."""
+_RETRY_DELAYS_S = (0.02, 0.05, 0.1, 0.2, 0.4, 0.8, 1.5)
+"""An indexer or a virus scanner lets go of a file within this time, and a player doesn't."""
+_T = TypeVar("_T")
 _unfinished: dict[Path, int] = {}
 """Temporary files and folders not yet published or discarded, with the ID of the process that owns each."""
 _exit_callbacks: dict[Callable[[], object], int] = {}
 """The same for the callbacks of `call_at_exit`."""
+
+
+class HeldFileError(PermissionError):
+    """A file can't be moved or replaced, which Windows refuses while any program has it open."""
 
 
 @contextlib.contextmanager
@@ -56,6 +68,8 @@ def check_output(output: Path, source: Path, overwrite: bool) -> Path:
     target = output.resolve() if output.is_symlink() else output
     if not target.parent.is_dir():
         raise OutputError(f"{output} can't be written: there is no folder {target.parent}; create it first")
+    if not with_own_name(target).name:
+        raise OutputError(f"{output} is the root of a drive: name a folder in it")
     if not target.exists():
         return target
     _protect_input(target, source, output)
@@ -100,44 +114,61 @@ def call_at_exit(callback: Callable[[], object]) -> Iterator[None]:
 
 
 def publish(part: Path, target: Path, overwrite: bool) -> None:
-    """Rename the finished temporary file or folder `part` to `target`.
+    """`put_in_place`, but if another program holds `target`, the result gets a similar name."""
+    with output_errors(target), _keep_if_held(part, target):
+        put_in_place(part, target, overwrite)
 
-    If `target` is an existing folder, the files are moved into it, and its other files are kept.
+
+def put_in_place(part: Path, target: Path, overwrite: bool) -> None:
+    """Rename the finished temporary file or folder `part` to `target`. After a failure, both are unchanged.
+
+    If `target` is an existing folder, the files are moved into it, and its other files are kept. The folder
+    itself is never replaced, since it may be the current directory of a prompt.
 
     Raises:
-        OutputError: `target` was created in the meantime, or the rename fails.
+        OutputError: `target` was created in the meantime.
+        OSError: the rename fails.
     """
-    with output_errors(target):
-        if part.is_dir() and target.is_dir() and any(target.iterdir()):
-            _merge(part, target, overwrite)
-        else:
-            if target.is_dir() and part.is_dir():
-                target.rmdir()
-            elif target.exists() and not (overwrite and target.is_file() and part.is_file()):
-                raise OutputError(
-                    f"{target} was created by another program during this run: nothing was replaced"
-                )
-            part.replace(target)
+    if part.is_dir() and target.is_dir():
+        _merge(part, target, overwrite)
+    elif target.exists() and not (overwrite and target.is_file() and part.is_file()):
+        raise OutputError(f"{target} was created by another program during this run: nothing was replaced")
+    else:
+        move(part, target)
     _unfinished.pop(part, None)
+
+
+def move(source: Path, destination: Path) -> None:
+    """`Path.replace` with `retry_while_held`. If that doesn't suffice, it raises `HeldFileError`."""
+    try:
+        retry_while_held(partial(source.replace, destination))
+    except PermissionError as exc:
+        held = destination if os.path.lexists(destination) else source
+        reason = f"{held.name} is open in another program, or write-protected; close that program"
+        raise HeldFileError(exc.errno, reason) from exc
+
+
+def retry_while_held(operation: Callable[[], _T]) -> _T:
+    """Call `operation`, and repeat it for a few seconds while another program may have its file open."""
+    for delay_s in _RETRY_DELAYS_S:
+        with contextlib.suppress(PermissionError):
+            return operation()
+        time.sleep(delay_s)
+    return operation()
 
 
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[Path]:
     """Yield a temporary file that replaces `path` when the block succeeds, and is removed if it fails."""
-    part = path.with_name(f".{os.urandom(4).hex()}.part")  # short, since work folders have long paths
-    remove_at_exit(part)
-    try:
-        part.touch(exist_ok=False)
+    with _temporary_file(path.parent) as part:
         yield part
         sync(part)
-        part.replace(path)
-    finally:
-        discard(part)
+        move(part, path)
 
 
 @contextlib.contextmanager
 def atomic_write(path: Path) -> Iterator[Path]:
-    """`replacing` for the user's outputs. Missing parent folders are created.
+    """`replacing` for the user's outputs, with the fallback of `publish`. Missing parent folders are created.
 
     Raises:
         OutputError: the file can't be written.
@@ -147,8 +178,10 @@ def atomic_write(path: Path) -> Iterator[Path]:
             kind = "folder" if path.is_dir() else "device or a pipe"
             raise OutputError(f"{path} can't be written: a {kind} with this name exists")
         path.parent.mkdir(parents=True, exist_ok=True)
-        with replacing(path) as part:
+        with _temporary_file(path.parent) as part:
             yield part
+            sync(part)
+            publish(part, path, overwrite=True)
 
 
 def write_file(path: Path, content: str | bytes) -> None:
@@ -165,14 +198,24 @@ def write_json(path: Path, values: object) -> None:
 
 def sync(path: Path) -> None:
     """Flush a file to the disk: otherwise a crash could keep the rename and lose the content."""
-    with path.open("r+b") as file:  # Windows syncs only files that are open for writing
+    # Windows syncs only files that are open for writing.
+    with retry_while_held(lambda: path.open("r+b")) as file:
         os.fsync(file.fileno())
 
 
 def hidden_sibling(target: Path, suffix: str) -> Path:
-    """The hidden path `.NAME.SUFFIX` in the folder of `target`."""
-    name = os.fsencode(target.name)[:200].decode(errors="ignore")  # the limit is 255 bytes
+    """The hidden path `.NAME.SUFFIX` next to `target`. A name that must be shortened gets a digest."""
+    target = with_own_name(target)
+    whole = os.fsencode(target.name)
+    name = whole[:_MAX_NAME_BYTES].decode(errors="ignore")
+    if name.encode() != whole:
+        name += f"-{hashlib.sha256(whole).hexdigest()[:16]}"
     return target.with_name(f".{os.fsdecode(name.encode())}.{suffix}")  # the system's encoding may be ASCII
+
+
+def with_own_name(path: Path) -> Path:
+    """Resolve a path like `.` or `..`, whose last component isn't the name of its folder."""
+    return path.resolve() if path.name in ("", "..") else path
 
 
 def ffmpeg_url(path: Path) -> str:
@@ -199,6 +242,18 @@ def discard(part: Path) -> None:
     else:
         with contextlib.suppress(OSError):
             part.unlink(missing_ok=True)
+
+
+def remove(path: Path) -> None:
+    """`discard` with `retry_while_held`, for what this process has closed."""
+
+    def attempt() -> None:
+        discard(path)
+        if os.path.lexists(path):
+            raise HeldFileError
+
+    with contextlib.suppress(HeldFileError):
+        retry_while_held(attempt)
 
 
 @atexit.register
@@ -231,7 +286,7 @@ def _is_empty_folder(target: Path) -> bool:
 
 
 def _merge(part: Path, target: Path, overwrite: bool) -> None:
-    """Move the files of `part` into `target`, after checking that all of them may be moved."""
+    """Move all files of `part` into `target`, or none. Those that they replace are first moved aside."""
     files = sorted(part.iterdir())
     for path in files:
         destination = target / path.name
@@ -241,9 +296,45 @@ def _merge(part: Path, target: Path, overwrite: bool) -> None:
             raise OutputError(
                 f"{destination} was created by another program during this run: nothing was replaced"
             )
-    for path in files:
-        path.replace(target / path.name)
-    part.rmdir()
+    aside = part.with_suffix(".old.part")
+    aside.mkdir(exist_ok=True)
+    old = [(target / path.name, aside / path.name) for path in files if os.path.lexists(target / path.name)]
+    begun = []
+    try:
+        for source, destination in (*old, *((path, target / path.name) for path in files)):
+            begun.append((source, destination))  # recorded first, since a signal can arrive at any time
+            move(source, destination)
+    except BaseException:
+        for source, destination in reversed(begun):
+            if not os.path.lexists(source):
+                move(destination, source)
+        discard(aside)
+        raise
+    remove(aside)
+    remove(part)
+
+
+@contextlib.contextmanager
+def _keep_if_held(part: Path, target: Path) -> Iterator[None]:
+    try:
+        yield
+    except HeldFileError as exc:
+        named = with_own_name(target)
+        names = (named.with_stem(f"{named.stem}-new{number if number > 1 else ''}") for number in count(1))
+        kept = next(name for name in names if not os.path.lexists(name))
+        move(part, kept)
+        raise OutputError(f"{target} can't be written: {_reason(exc)}; the result is kept as {kept}") from exc
+
+
+@contextlib.contextmanager
+def _temporary_file(folder: Path) -> Iterator[Path]:
+    part = folder / f".{os.urandom(4).hex()}.part"  # short, since work folders have long paths
+    remove_at_exit(part)
+    try:
+        part.touch(exist_ok=False)
+        yield part
+    finally:
+        discard(part)
 
 
 def _temp_path(target: Path) -> Path:
@@ -255,7 +346,7 @@ def _reason(exc: OSError | FFmpegError) -> str:
         return "the disk is full; free some space or choose another location"
     if exc.errno == errno.EFBIG:
         return "the file exceeds the size limit of the file system or the process"
-    if exc.errno in {errno.EACCES, errno.EPERM}:
+    if exc.errno in {errno.EACCES, errno.EPERM} and not isinstance(exc, HeldFileError):
         return "no permission to write in this folder"
     if exc.errno == errno.EROFS:
         return "the disk is read-only"

@@ -23,10 +23,7 @@ def match_pattern(pattern: Path, names: list[str]) -> list[str]:
     """The names that match the pattern: `%04d` stands for four digits or more, `%d` for any number."""
     if _NUMBER.search(pattern.name) is None:
         return fnmatch.filter(names, pattern.name)
-    literal = [re.escape(part) for part in _NUMBER.split(pattern.name)[::2]]
-    digits = [rf"\d{{{width or 1},}}" for width in _NUMBER.findall(pattern.name)]
-    expression = re.compile("".join(part + digit for part, digit in zip(literal, [*digits, ""], strict=True)))
-    return [name for name in names if expression.fullmatch(name)]
+    return list(filter(_number_expression(pattern).fullmatch, names))
 
 
 def is_numbered(output: Path) -> bool:
@@ -45,12 +42,17 @@ def numbered_name(output: Path, number: int) -> str:
     return _NUMBER.sub(lambda match: str(number).zfill(int(match[1] or 0)), output.name)
 
 
+def is_numbered_name(output: Path, name: str) -> bool:
+    """Whether the pattern `output` gives any frame this file name."""
+    digits = _number_expression(output).fullmatch(name)
+    return digits is not None and numbered_name(output, int(digits[1])) == name
+
+
 def default_output(source: Path, style: str, codec: str | None) -> Path:
     """Return NAME-STYLE next to the source, with a suffix for its type and `codec`."""
     if is_pattern(source):
         source = source.parent
-    if source.name in ("", ".."):
-        source = source.resolve()
+    source = atomic.with_own_name(source)
     name, suffix = (source.name, "") if source.is_dir() else (source.stem, source.suffix.lower())
     if codec is not None:
         suffix = CODECS[codec].suffixes[0]
@@ -71,7 +73,7 @@ def check_output(output: Path, source: Path, overwrite: bool) -> Path:
         OutputError: the output can't be written, or would replace the source.
     """
     if is_numbered(output):
-        output = output.parent if output.parent.name else output.parent.resolve()
+        output = atomic.with_own_name(output.parent)
     if is_pattern(source):  # check its folder, or the one frame that would be replaced
         folder = source.parent
         if output.is_dir():
@@ -79,3 +81,10 @@ def check_output(output: Path, source: Path, overwrite: bool) -> Path:
         elif output.parent.resolve() == folder.resolve() and match_pattern(source, [output.name]):
             source = output
     return atomic.check_output(output, source, overwrite)
+
+
+def _number_expression(pattern: Path) -> re.Pattern[str]:
+    """Matches the names of a pattern with numbers, which are its groups."""
+    literal = [re.escape(part) for part in _NUMBER.split(pattern.name)[::2]]
+    digits = [rf"(\d{{{int(width or 0) or 1},}})" for width in _NUMBER.findall(pattern.name)]
+    return re.compile("".join(part + digit for part, digit in zip(literal, [*digits, ""], strict=True)))

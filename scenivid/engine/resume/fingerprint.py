@@ -21,7 +21,7 @@ from scenivid.machine.compiled_cache import entry_name, file_sha256, model_cache
 from scenivid.machine.file_version import file_version
 from scenivid.machine.hidden import is_hidden
 from scenivid.styles.paths import find_weights, resolve_style_file
-from scenivid.styles.plugins import find_plugin
+from scenivid.styles.plugins import Plugin, find_plugin
 from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
@@ -89,6 +89,8 @@ class Fingerprint:
     """For some settings, other values that this output satisfies as well, or their former spelling."""
     stamp: str = ""
     """The source's `stamp_digest`; empty up to release 2.1, whose `content` is a `sample_digest`."""
+    has_foreign_code: bool = False
+    """Whether a caller's stylizer or a plug-in draws any frames. No fingerprint shows that it has changed."""
 
     @classmethod
     def of(
@@ -102,7 +104,10 @@ class Fingerprint:
             for name, value in _stored_with_shots(source, settings, weights, identify, cast).items():
                 if value != stored[name]:
                     equivalents.setdefault(name, []).append(value)
-        return cls(_path_text(source), stat_digest(source), stored, equivalents=equivalents)
+        styles = {settings_for_entry(settings, entry).style for entry in shot_entries(settings)}
+        foreign = is_foreign_model(weights) or any(map(_find_style_plugin, styles))
+        state = stat_digest(source)
+        return cls(_path_text(source), state, stored, equivalents=equivalents, has_foreign_code=foreign)
 
     def with_content(self, source: Path, quick: bool = False) -> Fingerprint:
         """Add a digest of the source's bytes, which identifies it whatever its size and mtime say.
@@ -149,7 +154,7 @@ class Fingerprint:
                 continue
             if name in _INPUT_SETTINGS and before in current.equivalents.get(name, ()):
                 continue
-            if name == "network" and " " in str(after):  # it has no weights file
+            if name == "network" and is_foreign_model(after):
                 changes.append("the model, its version or its card has changed")
             else:
                 changes.append(_CHANGE_MESSAGES.get(name) or describe_change(name, before, after))
@@ -301,11 +306,15 @@ def describe_change(name: str, before: object, after: object) -> str:
 
 def weights_digest(style: str) -> str | None:
     """Return a digest of a style's weights file or plug-in; None if it has neither on this machine."""
-    model = resolve_style_file(style).base
-    if plugin := find_plugin(model):
+    if plugin := _find_style_plugin(style):
         return plugin.identify()
-    path = find_weights(model)
+    path = find_weights(resolve_style_file(style).base)
     return file_digest(path) if path else None
+
+
+def is_foreign_model(weights: object) -> bool:
+    """Whether a stored model is a caller's or a plug-in's, which has a name and a card in place of a file."""
+    return " " in str(weights)
 
 
 def file_digest(path: Path) -> str:
@@ -334,6 +343,10 @@ def stat_digest(path: Path) -> str:
         stat = entry.stat()
         digest.update(os.fsencode(f"{entry.name} {stat.st_size} {stat.st_mtime_ns}\n"))
     return digest.hexdigest()[:20]
+
+
+def _find_style_plugin(style: str) -> Plugin | None:
+    return find_plugin(resolve_style_file(style).base)
 
 
 def _stored_with_shots(

@@ -24,6 +24,7 @@ from scenivid.stages.shots import Cut, SegmentLengths, States
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
 
 JOURNAL_FILE = "journal.json"
+RESULT_FILE = "result"
 _SEGMENT_S = 5
 """Approximate duration of a segment. Longer ones lose more work in an interruption, and shorter ones compress
 worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % larger at 2 s."""
@@ -123,8 +124,10 @@ class Journal:
     def for_writer(self) -> WorkDirectory:
         """Return what the video writer needs in order to continue after the finished segments."""
         ticks = None if self.boundary is None else self.boundary.ticks
-        segments = tuple(self.segments)
-        return WorkDirectory(self.folder, segments, self.frames, ticks, self.frames_folder, self.finalize)
+        segments, result = tuple(self.segments), self.folder / RESULT_FILE
+        return WorkDirectory(
+            self.folder, segments, self.frames, ticks, self.frames_folder, self.finalize, result
+        )
 
     def pin(self, settings: StylizeSettings) -> StylizeSettings:
         """Replace each 'auto' in the settings by the value that it had when the output was started."""
@@ -187,7 +190,7 @@ class Journal:
             self._segment_start = now
             self.write()
             if previous:  # only the latest states are ever needed
-                self._states_file(previous).unlink(missing_ok=True)
+                atomic.remove(self._states_file(previous))
 
     def add_shot(self, start: ShotStart) -> None:
         """Record a shot, unless the pass that was stopped at its start has done so."""
@@ -233,7 +236,7 @@ def load_journal(folder: Path) -> Journal | None:
         OutputError: it is damaged.
     """
     try:
-        values = json.loads((folder / JOURNAL_FILE).read_text(encoding="utf-8"))
+        values = json.loads(atomic.retry_while_held((folder / JOURNAL_FILE).read_bytes))
         if values["version"] > _VERSION or values["made"].get("drawing", 0) > DRAWING_VERSION:
             raise ConfigError(
                 f"{folder} holds a stopped run of a newer scenivid: update scenivid, or choose another output"

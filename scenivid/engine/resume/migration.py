@@ -21,7 +21,13 @@ from typing import Any
 import numpy as np
 
 from scenivid.engine.default_style import resolve_default, with_default
-from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
+from scenivid.engine.resume.fingerprint import (
+    DRAWING_VERSION,
+    Fingerprint,
+    file_digest,
+    is_foreign_model,
+    weights_digest,
+)
 from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ScenividError
@@ -112,7 +118,8 @@ def migrate_fingerprint(values: Mapping[str, Any]) -> Fingerprint:
         equivalents["start"] = [None]
     if stored.drawing < _DEFAULTS_FILTERED_SINCE and not str(settings.get("flow")).startswith("raft"):
         equivalents["flow_weights"] = [None]
-    return replace(stored, settings=settings, equivalents=equivalents)
+    foreign = stored.has_foreign_code or is_foreign_model(settings.get("network"))
+    return replace(stored, settings=settings, equivalents=equivalents, has_foreign_code=foreign)
 
 
 def migrate_states(states: States) -> States:

@@ -3,6 +3,7 @@
     .out.mp4.work/journal.json       the source, the settings with 'auto' resolved, and the finished segments
                   000000.data …      the encoded segments; or frames/, for an image sequence
                   00000250.states    the state of the stages after that many frames (see `states`)
+                  result             the complete file, until it has its name (see `finished`)
     .out.mp4.replaced.work/ …        stopped runs that a later command is replacing
 
 The folders are next to the output, and are removed when it is complete. However a run ends before that, its
@@ -22,6 +23,7 @@ from typing import TypeVar
 
 from scenivid.engine.default_style import resolve_default
 from scenivid.engine.resume.fingerprint import Fingerprint
+from scenivid.engine.resume.finished import is_finished
 from scenivid.engine.resume.journal import JOURNAL_FILE, Journal, list_changes, load_journal, read_journal
 from scenivid.engine.resume.migration import adopt_settings, find_outdated_feature, list_output_styles
 from scenivid.engine.settings import StylizeSettings
@@ -40,8 +42,10 @@ from scenivid.video.patterns import default_output, is_numbered
 
 SCAN_FOLDER = "look"
 """Subfolder of the work folder that a worker pool uses while it scans the video for cuts."""
+_NOTHING_KEPT = "no segment was finished yet: the same command starts from the beginning"
 _BRIEF_S = 60
 """Seconds of rendering below which a stopped run was a mere trial, which another command may replace."""
+_FOREIGN_CODE_ADVICE = "a run with your own model or a plug-in continues only with --resume (resume=True)"
 _CANNOT_CONTINUE = ChangedRunError, DamagedRunError
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)
@@ -106,6 +110,8 @@ def open_journal(
                 raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
             protect_stopped_run(target, resume, overwrite, fingerprint)
             stopped = None if begin_again else _choose_run(target, fingerprint, resume, overwrite, stylizer)
+            if not (resume or overwrite) and fingerprint.has_foreign_code and has_stopped_run(target):
+                _log.warning("%s begins again: %s", target.name, _FOREIGN_CODE_ADVICE)
             journal = stopped or Journal(folder, fingerprint, resume=resume, overwrite=overwrite)
             _move_into_place(target, stopped.folder if stopped else None)
             journal.folder = folder
@@ -119,10 +125,10 @@ def open_journal(
         except BaseException as error:
             is_kept = clean_up() and not isinstance(error, _CANNOT_CONTINUE)
             if is_kept or isinstance(error, KeyboardInterrupt | Cancelled):
-                error.add_note(describe_kept_frames(count_finished_frames(target) if is_kept else 0))
+                error.add_note(describe_kept_work(target) if is_kept else _NOTHING_KEPT)
             raise
         for run in (*_replaced_runs(target), folder):
-            atomic.discard(run)
+            atomic.remove(run)
 
 
 def protect_stopped_run(
@@ -165,7 +171,7 @@ def find_stopped_output(source: Path, style: str, settings: StylizeSettings) -> 
 def work_folder(output: Path) -> Path:
     """The work folder of a file, of a folder, or of the folder of a file name pattern."""
     if is_numbered(output):
-        output = output.parent if output.parent.name else output.parent.resolve()
+        output = output.parent
     return atomic.hidden_sibling(output.resolve() if output.is_symlink() else output, "work")
 
 
@@ -187,11 +193,15 @@ def count_finished_frames(output: Path) -> int:
         return 0
 
 
-def describe_kept_frames(frames: int) -> str:
-    """Tell the user what an interrupted run has left."""
-    if not frames:
-        return "no segment was finished yet: the same command starts from the beginning"
-    return f"{count_noun(frames, 'frame')} {'is' if frames == 1 else 'are'} kept; {KEPT_ADVICE}"
+def describe_kept_work(output: Path) -> str:
+    """Tell the user what a stopped run has left, and how it continues."""
+    journal = _load_undamaged(work_folder(output))
+    needs_flag = journal and journal.fingerprint.has_foreign_code and not journal.resume
+    advice = f"add --resume and {KEPT_ADVICE}" if needs_flag else KEPT_ADVICE
+    if is_finished(work_folder(output)):
+        return f"the finished result is kept, and only has to be put in place; {advice}"
+    frames = count_finished_frames(output)
+    return f"{count_noun(frames, 'frame')} {'is' if frames == 1 else 'are'} kept; {advice}"
 
 
 def interrupted_fingerprint(output: Path) -> Fingerprint | None:
@@ -225,7 +235,8 @@ def _choose_run(
 
 def _is_same_command(stopped: Journal, fingerprint: Fingerprint | None, overwrite: bool) -> bool:
     """Whether a command continues a run without `--resume`. Adding `--overwrite` asks to begin again."""
-    if stopped.resume or stopped.fingerprint.reads_pipe or (overwrite and not stopped.overwrite):
+    is_unidentified = stopped.fingerprint.reads_pipe or stopped.fingerprint.has_foreign_code
+    if stopped.resume or is_unidentified or (overwrite and not stopped.overwrite):
         return False
     return fingerprint is None or not list_changes(stopped, fingerprint)
 
@@ -251,14 +262,14 @@ def _move_into_place(target: Path, run: Path | None) -> None:
     if run != folder:
         if _has_work(folder):
             names = (folder.with_suffix(f".replaced{number or ''}.work") for number in count())
-            folder.rename(next(name for name in names if not name.exists()))
-        atomic.discard(folder)
+            atomic.move(folder, next(name for name in names if not name.exists()))
+        atomic.remove(folder)
         if run is None:
             folder.mkdir()
         else:
-            run.rename(folder)
+            atomic.move(run, folder)
     for temporary in folder.glob(".*.part"):
-        temporary.unlink()
+        atomic.remove(temporary)
 
 
 def _clean_up(target: Path, journal: Journal, frames_before: int) -> bool:
@@ -301,7 +312,7 @@ def _latest_run(output: Path) -> Path:
 
 def _has_work(run: Path) -> bool:
     try:
-        return _count_frames(run) > 0
+        return is_finished(run) or _count_frames(run) > 0
     except (ConfigError, OutputError):
         return True
 

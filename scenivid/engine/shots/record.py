@@ -121,6 +121,8 @@ def find_earlier(
                 f"{output} can't be updated, because scenivid has no record of writing it on this computer:"
                 " pass --overwrite to replace it, or choose another name"
             )
+    if fingerprint.has_foreign_code and not (obstacle or settings.resume):
+        obstacle = "the code of the model may have changed (--resume says that it hasn't)"
     if stored is None or obstacle:
         return EarlierOutput(target, state, obstacle=obstacle)
     try:

@@ -17,7 +17,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.video.headers import webp
 from scenivid.video.info import VideoInfo
 from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
-from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.interface import Publish, VideoWriter
 from scenivid.video.writing.stream_writer import FileSink
 from scenivid.video.writing.video_track.track import TickCounter
 
@@ -99,7 +99,7 @@ class WebpWriter(VideoWriter):
     It is used inside an `AnimationWriter`, which gives every frame its final duration.
     """
 
-    def __init__(self, target: Path, info: VideoInfo, crf: float | None, overwrite: bool) -> None:
+    def __init__(self, target: Path, info: VideoInfo, crf: float | None, publish: Publish) -> None:
         """`crf` ranges from 0 (lossless) to 100 (smallest), and is 10 if None.
 
         Raises:
@@ -123,7 +123,7 @@ class WebpWriter(VideoWriter):
         self._quality = 101 if crf == 0 else round(100 - crf)  # 101 is lossless
         self._ticks = TickCounter(MILLISECOND, None, Fraction(0), info.rate_hz)
         header = webp.animation_header(info.width, info.height, info.alpha, info.plays)
-        self._file, self._file_bytes = FileSink(target, overwrite), len(header)
+        self._file, self._file_bytes = FileSink(target, publish), len(header)
         self._file.write(header)
 
     def write(self, clip: Clip | StoredClip) -> None:

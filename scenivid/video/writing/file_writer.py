@@ -32,7 +32,7 @@ from scenivid.video.writing.encoding.frames import (
     quiet_encoders,
     stored_layout,
 )
-from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.interface import Publish, VideoWriter
 from scenivid.video.writing.muxing import Muxer
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.selection import TrackOptions
@@ -54,7 +54,7 @@ class FileWriter(VideoWriter):
         info: VideoInfo,
         container: ContainerFormat,
         encoding: Encoding,
-        overwrite: bool,
+        publish: Publish,
         start: Fraction | None,
         duration: Fraction | None,
         work: WorkDirectory | None,
@@ -67,7 +67,7 @@ class FileWriter(VideoWriter):
         self.restartable = encoding.restartable
         self.stored = stored_layout(encoding, tags)
         self.notes = list(encoding.notes)
-        self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
+        self._target, self._info, self._container, self._publish = target, info, container, publish
         self._encoding, self._start, self._duration = encoding, start, duration
         self._finishes_output = work is None or work.whole
         self._convert = FrameConverter(encoding, tags, info.alpha)
@@ -173,7 +173,7 @@ class FileWriter(VideoWriter):
                 f"{self._container.suffix} {Note.TIMESTAMPS_ROUNDED} {float(tick * 1000):g} ms: timestamps "
                 "are rounded to it"
             )
-        self._muxer.finish(ticks.count, self._overwrite)
+        self._muxer.finish(ticks.count, self._publish)
         self.notes += self._muxer.notes + self._tracks.notes
 
     def _join(self, segments: SegmentedTrack, first: Fraction) -> None:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
 from typing import Any, Self
 
 from scenivid.pixels import Clip, HasBitDepth, Layout, StoredClip
 from scenivid.video.writing.video_track.segments import Segment
+
+Publish = Callable[[Path], None]
+"""Takes over the finished temporary file or folder of a writer."""
 
 
 class VideoWriter(HasBitDepth, ABC):

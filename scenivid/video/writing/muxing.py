@@ -33,6 +33,7 @@ from scenivid.video.headers.boxes import child_boxes, find_moov
 from scenivid.video.headers.ebml import element, read_element_header
 from scenivid.video.info import VideoInfo
 from scenivid.video.writing.images.image_writer import pixel_aspect_notes
+from scenivid.video.writing.interface import Publish
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
 from scenivid.video.writing.video_track.segments import AddVideoStream
@@ -129,8 +130,8 @@ class Muxer:
                 self._last_duration = packet.duration or 0
                 self._output.mux(packet)
 
-    def finish(self, frames: int, overwrite: bool) -> None:
-        """Close the file, verify its frame count, and rename it to the target.
+    def finish(self, frames: int, publish: Publish) -> None:
+        """Close the file, verify its frame count, and hand it to `publish`.
 
         Raises:
             OutputError: writing fails, or the file has the wrong number of frames.
@@ -157,7 +158,7 @@ class Muxer:
                 f"{self._target} was not written: it would show {displayed} of {frames} frames "
                 f"({self._container.suffix} can't store their timestamps; try .mkv)"
             )
-        atomic.publish(self._part, self._target, overwrite)
+        publish(self._part)
 
     def abandon(self) -> None:
         """Remove the file, unless it is finished."""

@@ -23,7 +23,7 @@ from scenivid.video.rgb import plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
 from scenivid.video.writing.encoding.frames import FrameConverter, stored_layout
 from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
-from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.interface import Publish, VideoWriter
 
 STREAMS = ("y4m", "png", "ppm", "jpeg")
 """The values of `--stream`."""
@@ -39,10 +39,10 @@ Bytes = bytes | memoryview
 class FileSink:
     """Writes a file under a temporary name, and renames it in `finish`."""
 
-    def __init__(self, target: Path, overwrite: bool) -> None:
+    def __init__(self, target: Path, publish: Publish) -> None:
         """Raises OutputError if the file can't be created."""
         self.name = str(target)
-        self._target, self._overwrite = target, overwrite
+        self._target, self._publish = target, publish
         self._part = atomic.create_temp_file(target)
         with atomic.output_errors(target):
             self._file = self._part.open("wb")
@@ -58,7 +58,7 @@ class FileSink:
     def finish(self) -> None:
         with atomic.output_errors(self._target):
             self._file.close()
-        atomic.publish(self._part, self._target, self._overwrite)
+        self._publish(self._part)
 
     def abandon(self) -> None:
         """Remove the file, unless it is finished."""

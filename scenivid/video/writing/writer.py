@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
+from scenivid.machine import atomic
 from scenivid.machine.arguments import check_flag_fields
 from scenivid.notes import Note
 from scenivid.video.formats import ANIMATED_CODECS, AUDIO_MODES, STILL_SUFFIXES, codec_for, container_for
@@ -17,6 +19,7 @@ from scenivid.video.writing.encoding.codecs import CODECS
 from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
+from scenivid.video.writing.interface import Publish
 from scenivid.video.writing.interface import VideoWriter as VideoWriter  # its public place is here
 from scenivid.video.writing.privacy.guard import Privacy
 from scenivid.video.writing.stream_writer import (
@@ -97,7 +100,7 @@ def open_writer(
     if settings.stream is not None and not is_standard_output(output):
         raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
     if is_standard_output(output) or output.suffix.lower() == ".y4m":
-        return _open_stream(output, info, settings)
+        return _open_stream(output, info, settings, work)
     folder = _is_sequence(output)
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
@@ -118,14 +121,15 @@ def open_writer(
     target = check_output(output, info.path, settings.overwrite)
     if folder and target.is_file():
         raise OutputError(f"{output} is a file without a suffix: give the output a suffix like .mp4")
+    publish = _publisher(target, settings, work)
     privacy = Privacy(settings.strip_location, settings.keep_cover)
     if folder:
         names = output if is_numbered(output) else None
-        return SequenceWriter(target, info, settings.overwrite, work, names, privacy)
+        return SequenceWriter(target, info, publish, work, names, privacy)
     if still:
-        return StillWriter(target, info, settings.overwrite, privacy)
+        return StillWriter(target, info, publish, privacy)
     if webp:
-        writer = WebpWriter(target, info, settings.crf, settings.overwrite)
+        writer = WebpWriter(target, info, settings.crf, publish)
         return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
 
     pixel_format = settings.pixel_format
@@ -147,7 +151,7 @@ def open_writer(
             info,
             container,
             encoding,
-            settings.overwrite,
+            publish,
             start,
             duration,
             work,
@@ -200,11 +204,26 @@ def _is_sequence(output: Path) -> bool:
     return output.is_dir() or not output.suffix or is_numbered(output)
 
 
+def _publisher(target: Path, settings: WriterSettings, work: WorkDirectory | None) -> Publish:
+    if work is None or (result := work.result) is None:
+        return partial(atomic.publish, target=target, overwrite=settings.overwrite)
+
+    def leave_in_work_directory(part: Path) -> None:
+        if part.is_file():
+            with atomic.output_errors(target):
+                atomic.sync(part)
+                atomic.move(part, result)
+
+    return leave_in_work_directory
+
+
 def _no_hdr_error(output: Path) -> ConfigError:
     return ConfigError(f"{output} can't store HDR: name a video (.mp4, .mov, .mkv), or omit --hdr")
 
 
-def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> VideoWriter:
+def _open_stream(
+    output: Path, info: VideoInfo, settings: WriterSettings, work: WorkDirectory | None
+) -> VideoWriter:
     if info.color.kept:
         raise _no_hdr_error(output)
     piped = is_standard_output(output)
@@ -219,7 +238,7 @@ def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> Vid
     encoding = None
     if kind == "y4m":
         encoding = choose_encoding("y4m", info, None, "cpu", pixel_format=settings.pixel_format)
-    sink = StandardOutput() if piped else FileSink(target, settings.overwrite)
+    sink = StandardOutput() if piped else FileSink(target, _publisher(target, settings, work))
     try:
         return ImageStreamWriter(sink, info, kind) if encoding is None else Y4mWriter(sink, info, encoding)
     except BaseException:

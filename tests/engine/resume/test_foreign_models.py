@@ -184,6 +184,30 @@ def test_a_stylizer_resumes_only_with_the_same_card():
     check_resumes(stylizer=Prompted("anime"))
 
 
+@pytest.mark.parametrize("where", ["stylizer", "plug-in", "shot"])
+def test_foreign_code_continues_only_with_resume(install, caplog, where):
+    options = {
+        "stylizer": {"stylizer": Prompted("anime")},
+        "plug-in": {"style": "negative"},
+        "shot": {"style": "none", "shots": [{"at": 0, "style": "negative"}]},
+    }[where]
+    for _ in range(2):
+        progress = Mock(side_effect=[None, None, Stop])
+        with pytest.raises(Stop) as caught:
+            stylize("in", "out", device="cpu", consistency=0, progress=progress, **options)
+        assert progress.call_args_list[0].args[0] == 1 and "add --resume" in caught.value.__notes__[0]
+    assert "begins again" in caplog.text
+    check_resumes(**options)
+
+
+def test_an_update_copies_frames_of_foreign_code_only_with_resume(install):
+    options = {"style": "negative", "device": "cpu", "update": True}
+    reports = [stylize("in", "out", resume=resume, **options) for resume in (False, False, True)]
+    assert [report.frames_copied for report in reports[:2]] == [0, 0]
+    assert "may have changed" in " ".join(reports[1].notes)
+    assert "may have changed" not in " ".join(reports[2].notes)
+
+
 def test_a_journal_with_only_the_class_name_still_resumes():
     stop(stylizer=Prompted("anime"))
     file = work_folder(Path("out")) / "journal.json"

@@ -101,6 +101,35 @@ def test_an_image_sequence_continues(source, output, name):
     assert len(list((output.parent / "out").iterdir())) == FRAMES
 
 
+@pytest.mark.parametrize("run", [stylize, _workers])
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [("a_%04d.png", "b_%04d.png"), ("%04d.png", "%d.png"), ("%04d.png", "%04d.jpg"), ("", "%04d.png")],
+)
+def test_frames_of_two_patterns_are_never_mixed(source, output, run, first, second):
+    folder = output.parent / "frames"
+    _stop(source, folder / first, run=run, error=Cancelled)
+    with pytest.raises(ScenividError, match="names like"):
+        run(source, folder / second, replace(PLAIN, resume=True), None)
+    assert _finish(source, folder / second, run=run) == 0
+    names = {second % number for number in range(1, FRAMES + 1)}
+    assert {path.name for path in folder.iterdir()} == names
+
+
+def test_a_frame_that_is_missing_from_a_stopped_run_is_rendered_again(source, output):
+    _stop(source, folder := output.parent / "frames")
+    (work_folder(folder) / "frames" / "000002.png").unlink()
+    _finish(source, folder)
+    assert len(list(folder.iterdir())) == FRAMES
+
+
+def test_long_names_have_work_folders_of_their_own(source, output):
+    first, second = (output.with_stem("影" * 68 + end) for end in "12")
+    _stop(source, first)
+    stylize(source, second, OTHER, overwrite=True)
+    assert _finish(source, first) == KEPT
+
+
 def test_an_error_says_what_is_kept(source, output):
     error = _stop(source, output, error=lambda: OSError(errno.ENOSPC, "full"))
     assert one_line(error).endswith("full (6 frames are kept; run the same command to resume)")

@@ -12,7 +12,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.errors import OutputError, count_noun
+from scenivid.errors import RESTART_ADVICE, ChangedRunError, DamagedRunError, OutputError, count_noun
 from scenivid.machine import atomic
 from scenivid.machine.hidden import is_hidden
 from scenivid.notes import Note
@@ -20,14 +20,15 @@ from scenivid.pixels import Clip, Pixels, StoredClip, interleave
 from scenivid.video.formats import JPEG, STILL_SUFFIXES
 from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel_aspect, tiff_options
 from scenivid.video.info import VideoInfo, tone_map_note
-from scenivid.video.patterns import numbered_name
+from scenivid.video.patterns import is_numbered_name, numbered_name
 from scenivid.video.rgb import over_black
 from scenivid.video.writing.images.tags import ImageTags, add_tags, erase_private_tags, read_tags
-from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.interface import Publish, VideoWriter
 from scenivid.video.writing.privacy.guard import Guard, Privacy
 from scenivid.video.writing.tracks.selection import omitted_track_notes
-from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
+from scenivid.video.writing.video_track.segments import FRAMES_FOLDER, Segment, WorkDirectory
 
+_DEFAULT_PATTERN = Path("%06d.png")
 _COMPRESSION = 3  # zlib level; 9 takes many times as long for a few per cent
 _JPEG_QUALITY = 95
 """Quality of JPEG, 1 to 100; OpenCV's default, at which artefacts are hard to see."""
@@ -48,7 +49,7 @@ class SequenceWriter(VideoWriter):
         self,
         target: Path,
         info: VideoInfo,
-        overwrite: bool,
+        publish: Publish,
         work: WorkDirectory | None,
         names: Path | None,
         privacy: Privacy,
@@ -65,7 +66,7 @@ class SequenceWriter(VideoWriter):
         self.notes += frames_only_notes(info, "an image sequence stores only frames")
         self.notes += pixel_aspect_notes(info, self._suffix) + _alpha_notes(info, self._suffix)
         self._format_notes = list(self.notes)
-        self._target, self._info, self._overwrite = target, info, overwrite
+        self._target, self._info, self._publish = target, info, publish
         stems = [Path(name).stem for name in info.names]
         self._names = stems if len(set(stems)) == len(stems) else []
         self._count = 0 if work is None else work.frames
@@ -79,9 +80,10 @@ class SequenceWriter(VideoWriter):
         if work is None:
             self._part = atomic.create_temp_folder(target)
         else:
-            self._part = work.frames_folder or work.folder / "frames"
+            self._part = work.frames_folder or work.folder / FRAMES_FOLDER
             with atomic.output_errors(target):
                 self._part.mkdir(exist_ok=True)
+                self._check_earlier_names()
         self._may_hold_location = bool(self._count) and info.container == "frames"
         """Whether a stopped run has written some frames, perhaps with their EXIF location."""
 
@@ -123,16 +125,29 @@ class SequenceWriter(VideoWriter):
         assert segment is not None
         return segment
 
+    def _check_earlier_names(self) -> None:
+        """Refuse the frames of a stopped run with another pattern, which has the same work folder."""
+        stems = set(self._names)
+        for path in _visible_files(self._part):
+            if self._pattern is None and stems:
+                fits = path.suffix == self._suffix and path.stem in stems
+            else:
+                fits = is_numbered_name(self._pattern or _DEFAULT_PATTERN, path.name)
+            if not fits:
+                raise ChangedRunError(
+                    f"this can't be resumed: its frames have names like {path.name}; "
+                    f"restore that, or {RESTART_ADVICE}"
+                )
+
     def _add_frame(self, pts: Fraction) -> tuple[Path, Path]:
         """Count the next frame, and return the file to write and the one from which it was read."""
         self._count += 1
-        name, source = f"{self._count:06d}", self._info.path
+        name, source = numbered_name(self._pattern or _DEFAULT_PATTERN, self._count), self._info.path
         if self._info.names:
             # A trimmed folder starts in the middle: the time tells which file this frame was.
             index = round((pts - self._info.start) * self._info.rate_hz)
-            name = self._names[index] if self._names else name
+            name = f"{self._names[index]}.png" if self._names and self._pattern is None else name
             source = (source if source.is_dir() else source.parent) / self._info.names[index]
-        name = f"{name}.png" if self._pattern is None else numbered_name(self._pattern, self._count)
         self._unsynced.append(self._part / name)
         return self._part / name, source
 
@@ -145,10 +160,12 @@ class SequenceWriter(VideoWriter):
                     for path in _visible_files(self._part):
                         erase_private_tags(path, self._guard)
                 self.names = tuple(path.name for path in _visible_files(self._part))
-                atomic.publish(self._part, self._target, self._overwrite)
-                others = len(_visible_files(self._target)) - self._count
-                if others > 0:
+                if len(self.names) < self._count and not self._is_temporary:
+                    raise DamagedRunError(f"{self._part} has lost some of its frames: {RESTART_ADVICE}")
+                present = _visible_files(self._target) if self._target.is_dir() else []
+                if others := len({path.name for path in present} - set(self.names)):
                     self.notes.append(f"{count_noun(others, 'other file')} in {self._target} left unchanged")
+                self._publish(self._part)
         finally:
             if self._is_temporary:
                 atomic.discard(self._part)  # already gone if it was published
@@ -157,7 +174,7 @@ class SequenceWriter(VideoWriter):
 class StillWriter(VideoWriter):
     """Writes a source with a single frame as an image file."""
 
-    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, privacy: Privacy) -> None:
+    def __init__(self, target: Path, info: VideoInfo, publish: Publish, privacy: Privacy) -> None:
         """Raises OutputError if the source has more than one frame."""
         if info.frames != 1:
             raise OutputError(
@@ -177,7 +194,7 @@ class StillWriter(VideoWriter):
             self.notes += guard.notes
         self.notes += _alpha_notes(info, self._suffix)
         self.notes += pixel_aspect_notes(info, self._suffix)
-        self._target, self._overwrite, self._aspect = target, overwrite, info.sample_aspect
+        self._target, self._publish, self._aspect = target, publish, info.sample_aspect
         self._part = atomic.create_temp_file(target)
 
     def write(self, clip: Clip | StoredClip) -> None:
@@ -193,7 +210,7 @@ class StillWriter(VideoWriter):
             if kind is None:
                 if not self._part.stat().st_size:
                     raise OutputError(f"{self._target} can't be written: the source has no frames")
-                atomic.publish(self._part, self._target, self._overwrite)
+                self._publish(self._part)
         finally:
             atomic.discard(self._part)
 

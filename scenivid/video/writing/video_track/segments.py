@@ -25,6 +25,9 @@ from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
 from scenivid.machine.arguments import convert_path_fields
 
+FRAMES_FOLDER = "frames"
+"""The subfolder of a work directory for the files of an image sequence."""
+
 
 @dataclass(frozen=True)
 class Segment:
@@ -54,6 +57,8 @@ class WorkDirectory:
     """Where the files of an image sequence are written; None for a subfolder of `folder`."""
     whole: bool = True
     """Whether the writer finishes the output when it is closed; otherwise it only writes segments."""
+    result: Path | None = None
+    """If set, a finished file gets this path, a sequence stays in its folder, and the caller moves either."""
 
     def __post_init__(self) -> None:
         convert_path_fields(self, WorkDirectory)
