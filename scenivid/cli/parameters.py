@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from scenivid.errors import ConfigError
-from scenivid.machine.filenames import expand_home
+from scenivid.machine.filenames import expand_home, parse_output, parse_path
 from scenivid.machine.times import FORMS, Time, parse_time
 
 
@@ -28,7 +28,20 @@ class NonEmptyPath(click.Path):
         name, quote, _ = str(value).partition('"')
         if quote and sys.platform == "win32":  # where no name has one
             self.fail(f'Windows misreads a backslash before the closing quote: write "{name}" without it')
-        return super().convert(expand_home(value) if isinstance(value, str) else value, param, context)
+        text = expand_home(value) if isinstance(value, str) else value
+        super().convert(text, param, context)
+        return self._parse(text, context)
+
+    def _parse(self, text: Path | str, context: click.Context | None) -> Path:
+        return parse_path(text)
+
+
+class OutputPath(NonEmptyPath):
+    """An output that may be a file or a folder."""
+
+    def _parse(self, text: Path | str, context: click.Context | None) -> Path:
+        assert context is not None
+        return context.with_resource(parse_output(text))
 
 
 class Seconds(click.ParamType):  # type: ignore[type-arg]

@@ -10,6 +10,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.machine.filenames import file_suffix
 from scenivid.notes import Note
 from scenivid.objects.selection import has_only
 from scenivid.video.formats import JPEG, codec_for, container_for
@@ -50,7 +51,7 @@ def keep_transparency(
 def choose_codec(output: Path, settings: StylizeSettings) -> str | None:
     """The codec of `settings`, or else one with alpha if the output's default lacks that for a cut-out."""
     if settings.codec is None and settings.outside == "transparent":
-        return _ALPHA_CODECS.get(output.suffix.lower())
+        return _ALPHA_CODECS.get(file_suffix(output))
     return settings.codec
 
 
@@ -102,7 +103,7 @@ def decide_keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool
     elif settings.codec == "prores":
         has_alpha = settings.pixel_format is None or settings.pixel_format.startswith("yuva")
     else:
-        has_alpha = output.is_dir() or output.suffix.lower() in ("", ".png")
+        has_alpha = file_suffix(output) in ("", ".png")
     if has_alpha:
         return True, [f"{note} written with alpha; --style none composites it over the video"]
     return False, [f"{note} composited over the video; --codec prores or PNG frames keep the alpha"]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.machine.filenames import file_suffix
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.reader import VideoReader
@@ -36,9 +37,10 @@ def output_format(
 ) -> OutputFormat:
     """`info` describes the reader's frames after colour conversion, and `layer_alone` is as in `Request`."""
     trimmed = settings.start is not None or settings.duration is not None
-    to_image = output.suffix.lower() in STILL_SUFFIXES
+    suffix = file_suffix(output)
+    to_image = suffix in STILL_SUFFIXES
     is_still = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
-    width, height, aspect = output_shape(settings, info.shape, is_still and (to_image or not output.suffix))
+    width, height, aspect = output_shape(settings, info.shape, is_still and (to_image or not suffix))
     resized = None if (width, height) == (info.width, info.height) else (height, width)
     adds_alpha = layer_alone or settings.outside == "transparent"
     info = replace(info, width=width, height=height, sample_aspect=aspect, alpha=info.alpha or adds_alpha)

@@ -35,6 +35,7 @@ from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_recor
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import atomic, cloud
+from scenivid.machine.filenames import parse_output, parse_path
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
@@ -109,7 +110,7 @@ def stylize(
 
     Args:
         source: a file, a folder, a named pipe, or `-` for the standard input.
-        output: a file, a folder, or `-` for the standard output.
+        output: a file, a folder, or `-` for the standard output. A `str` that ends with `/` is a folder.
         stylizer: used in place of `settings.style`. Its code can't be compared, so a stopped run continues
             only with `resume=True`, and only with the same class name and card.
         **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
@@ -120,9 +121,9 @@ def stylize(
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    with keywords_in_errors():
+    with keywords_in_errors(), parse_output(output) as path:
         settings = merge_settings(settings, options)
-        report = stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
+        report = stylize_cached(ModelCache(), parse_path(source), path, settings, progress, stylizer)
     log_kept_location(report.output, report.notes)
     return report
 

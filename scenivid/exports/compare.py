@@ -20,8 +20,7 @@ from scenivid.imaging.ramps import ramp
 from scenivid.machine import atomic
 from scenivid.machine.times import Time
 from scenivid.pixels import Clip, Pixels
-from scenivid.video.formats import STILL_SUFFIXES
-from scenivid.video.patterns import is_numbered
+from scenivid.video.patterns import is_image_file
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.writing.location import put_location_first
@@ -127,8 +126,7 @@ def compare(
     if language not in TEXTS:
         raise ConfigError(f"language must be one of {', '.join(TEXTS)}, got {language!r}")
     atomic.check_output(output, second, overwrite)
-    suffix = output.suffix.lower()
-    is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
+    is_image = is_image_file(output) and not (wipe and output.suffix.lower() == ".webp")
     animate = bool(wipe or shape or duration or end) and not is_image
     reading = ReadSettings(tone_map=tone_map, order=order)
     with open_pair(first, second, (start, duration, end), fps, animate, reading) as inputs:

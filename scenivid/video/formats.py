@@ -111,8 +111,8 @@ def container_for(output: Path) -> ContainerFormat:
             return container
     known = ", ".join([*(container.suffix for container in CONTAINERS), ".webp", ".y4m"])
     raise OutputError(
-        f"{output}: '{suffix}' is not a supported output container; use one of {known}, or a name without a "
-        "suffix for an image sequence"
+        f"{output}: '{suffix}' is not a supported output container; use one of {known}, or for an image "
+        "sequence a name without a suffix, or one that ends with /"
     )
 
 

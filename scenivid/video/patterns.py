@@ -7,10 +7,12 @@ import re
 from pathlib import Path
 
 from scenivid.machine import atomic
+from scenivid.machine.filenames import file_suffix
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.writing.encoding.codecs import CODECS
 
-_NUMBER = re.compile(r"%0?(\d*)d")
+_NUMBER = re.compile(r"%(0\d*|\d*(?!d[^\W_]))d")
+"""Unless it pads with zeros, no letter or digit may follow: `100%done` and `my%20dog` are ordinary names."""
 
 
 def is_pattern(path: Path) -> bool:
@@ -34,7 +36,7 @@ def is_numbered(output: Path) -> bool:
 
 def is_image_file(output: Path) -> bool:
     """Whether an output is one image, which may be animated, rather than a video, a folder or a pattern."""
-    return output.suffix.lower() in STILL_SUFFIXES and not (output.is_dir() or is_numbered(output))
+    return file_suffix(output) in STILL_SUFFIXES and not is_numbered(output)
 
 
 def numbered_name(output: Path, number: int) -> str:

@@ -10,7 +10,7 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
-from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
+from scenivid.cli.parameters import FrameRate, NonEmptyPath, OutputPath, Seconds
 from scenivid.cli.progress import progress_display
 from scenivid.engine.applicability import SPAN_RULES, Rules, has_images, not_with, only_with
 from scenivid.errors import ConfigError
@@ -47,7 +47,7 @@ _RULES: Rules = {
 )
 @click.argument("first", metavar="A", type=NonEmptyPath())
 @click.argument("second", metavar="B", type=NonEmptyPath())
-@click.argument("output", metavar="OUT", type=NonEmptyPath())
+@click.argument("output", metavar="OUT", type=OutputPath())
 @click.option("--stacked", is_flag=True, help="Place A above B.")
 @click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
 @click.option("--alone", is_flag=True, help="Show only B, with the audio of A.")

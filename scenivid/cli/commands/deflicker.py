@@ -15,7 +15,7 @@ from scenivid.cli.options import (
     progress_options,
     shared_options,
 )
-from scenivid.cli.parameters import FrameRate, NonEmptyPath
+from scenivid.cli.parameters import FrameRate, NonEmptyPath, OutputPath
 from scenivid.cli.render import render_video
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 
@@ -34,8 +34,8 @@ _HEADINGS = {"Result": "output", "Stylized input": "finish painted-fps unchecked
 )
 @click.argument("source", metavar="SOURCE", type=NonEmptyPath())
 @click.argument("stylized", metavar="[STYLIZED]", type=NonEmptyPath(), required=False)
-@click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
-@click.option("--output", "-o", "named_output", type=NonEmptyPath(), help="The result, in place of OUTPUT.")
+@click.argument("output", metavar="[OUTPUT]", type=OutputPath(), required=False)
+@click.option("--output", "-o", "named_output", type=OutputPath(), help="The result, in place of OUTPUT.")
 @click.option(
     "--finish/--no-finish",
     default=True,

@@ -18,7 +18,7 @@ from scenivid.cli.options import (
     setting_option,
     shared_options,
 )
-from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
+from scenivid.cli.parameters import CountOrWord, NonEmptyPath, OutputPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.engine.applicability import SPAN_RULES, not_with
 from scenivid.errors import count_noun
@@ -40,7 +40,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
 
 @click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES, SPAN_RULES))
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
-@click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=NonEmptyPath())
+@click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=OutputPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
 @click.option(
     "--suggest",

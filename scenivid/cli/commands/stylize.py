@@ -18,7 +18,7 @@ from scenivid.cli.options import (
     shared_options,
     stylize_options,
 )
-from scenivid.cli.parameters import NonEmptyPath
+from scenivid.cli.parameters import NonEmptyPath, OutputPath
 from scenivid.cli.render import render_video
 from scenivid.engine.applicability import FILE_RULES, STYLE_RULES
 from scenivid.engine.settings import require_drawn_faces
@@ -42,7 +42,7 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     rules=(FILE_RULES, STYLE_RULES),
 )
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
-@click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
+@click.argument("output", metavar="[OUTPUT]", type=OutputPath(), required=False)
 @stylize_options
 @progress_options
 @shared_options("workers ray painted propagation keep-face object shots update start duration end stream")

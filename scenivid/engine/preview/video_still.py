@@ -16,10 +16,10 @@ from scenivid.engine.still import still_settings
 from scenivid.errors import InputError
 from scenivid.machine.times import FrameCount
 from scenivid.video.container import is_pipe
-from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES
+from scenivid.video.formats import ANIMATED_CODECS
 from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import probe
-from scenivid.video.patterns import is_numbered
+from scenivid.video.patterns import is_image_file
 
 _REPORT_S = 5.0
 """Seconds between two messages about the analysis of a long shot."""
@@ -66,6 +66,6 @@ def prepare_still(request: Request) -> Request:
 def _holds_one_frame(source: Path, output: Path, settings: StylizeSettings) -> bool:
     """WebP is animated for any video, and PNG for an animated image."""
     suffix = output.suffix.lower()
-    if suffix not in STILL_SUFFIXES or suffix == ".webp" or output.is_dir() or is_numbered(output):
+    if not is_image_file(output) or suffix == ".webp":
         return False
     return suffix != ".png" or probe(source, settings.reading).codec not in ANIMATED_CODECS

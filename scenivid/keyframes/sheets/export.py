@@ -30,6 +30,7 @@ from scenivid.keyframes.sheets.history import Times, remember_sheets
 from scenivid.keyframes.sheets.layout import MAX_PANELS, lay_out
 from scenivid.keyframes.suggest import check_count, open_key_poses
 from scenivid.machine import atomic
+from scenivid.machine.filenames import parse_output
 from scenivid.options import MAX_SUGGESTED
 
 _PANELS = 4
@@ -84,7 +85,8 @@ def save_sheets(
         OutputError: a sheet can't be written, or it exists and `settings.overwrite` is off.
         ConfigError: the source is a pipe, `output` is no PNG file, or `count` is below 1.
     """
-    return export_sheets(Path(source), Path(output), settings or StylizeSettings(), count, progress).sheets
+    with parse_output(output) as path:
+        return export_sheets(Path(source), path, settings or StylizeSettings(), count, progress).sheets
 
 
 def export_sheets(

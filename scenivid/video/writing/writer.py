@@ -10,6 +10,7 @@ from pathlib import Path
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
 from scenivid.machine.arguments import check_flag_fields
+from scenivid.machine.filenames import file_suffix
 from scenivid.notes import Note
 from scenivid.video.formats import ANIMATED_CODECS, AUDIO_MODES, STILL_SUFFIXES, codec_for, container_for
 from scenivid.video.info import VideoInfo
@@ -99,10 +100,10 @@ def open_writer(
         raise ConfigError(f"audio must be one of {', '.join(AUDIO_MODES)}, got {settings.audio!r}")
     if settings.stream is not None and not is_standard_output(output):
         raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
-    if is_standard_output(output) or output.suffix.lower() == ".y4m":
+    suffix = file_suffix(output)
+    if is_standard_output(output) or suffix == ".y4m":
         return _open_stream(output, info, settings, work)
     folder = _is_sequence(output)
-    suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
     apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in ANIMATED_CODECS
     still = not folder and not webp and not apng and suffix in STILL_SUFFIXES
@@ -182,7 +183,7 @@ def supported_options(output: Path, codec: str | None, stream: str | None, is_mo
     Raises:
         OutputError: no container has the output's suffix.
     """
-    suffix = output.suffix.lower()
+    suffix = file_suffix(output)
     if is_standard_output(output) or suffix == ".y4m":
         return {"pixel_format"} if stream in (None, "y4m") else set()
     if _is_sequence(output):
@@ -201,7 +202,7 @@ def supported_options(output: Path, codec: str | None, stream: str | None, is_mo
 
 
 def _is_sequence(output: Path) -> bool:
-    return output.is_dir() or not output.suffix or is_numbered(output)
+    return not file_suffix(output) or is_numbered(output)
 
 
 def _publisher(target: Path, settings: WriterSettings, work: WorkDirectory | None) -> Publish:
