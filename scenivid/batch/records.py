@@ -64,7 +64,7 @@ def read_record(path: Path, overwrite: bool = False) -> JobRecord:
         OutputError: it is damaged, or a newer version of scenivid has written it.
     """
     try:
-        values = json.loads(path.read_text(encoding="utf-8"))
+        values = json.loads(atomic.retry_while_held(path.read_bytes))
         if values.pop("version", 1) > VERSION:
             raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):

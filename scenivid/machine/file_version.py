@@ -17,7 +17,7 @@ def file_version(path: Path) -> tuple[int, ...]:
     """
     stat = path.stat()
     version: tuple[int, ...] = stat.st_size, stat.st_mtime_ns, stat.st_ino, stat.st_ctime_ns
-    if sys.platform == "win32":  # there, `st_ctime` is the time of creation
+    if sys.platform == "win32":  # there, `st_ctime_ns` is the time of creation
         version += (_read_change_time(path),)
     return version
 
