@@ -1,4 +1,4 @@
-"""The notes that have a code, by which the web UI translates or hides them.
+"""The notes that have a code, by which the web UI translates or hides them, and those that `--quiet` hides.
 
 Notes are plain strings in the API and in stored runs. A message therefore includes its `Note`, and keeps its
 code wherever the text is stored or sent. Rewording one leaves only the notes of earlier runs without a code.
@@ -31,6 +31,26 @@ class Note(StrEnum):
     TIMESTAMPS_ROUNDED = "has a time base of"
     TIMESTAMPS_SHIFTED = "all timestamps are shifted"
     PIXEL_FORMAT = "for compatibility with players"
+
+
+_HARMLESS = (
+    Note.TONE_MAPPED,
+    Note.DEINTERLACED,
+    Note.DECODER_FALLBACK,
+    Note.ENCODER_FALLBACK,
+    Note.NOT_RESUMABLE,
+    Note.TIMESTAMPS_ROUNDED,
+    Note.TIMESTAMPS_SHIFTED,
+    Note.PIXEL_FORMAT,
+    "an image sequence stores no timestamps or metadata",
+    "everything was rendered, because",
+)
+"""Parts of the notes that only say how a complete result was made."""
+
+
+def is_shortfall(text: str) -> bool:
+    """Whether a note may mean that the result is less than was asked for. Any new note does."""
+    return not any(part in text for part in _HARMLESS)
 
 
 def note_code(text: str) -> str | None:

@@ -38,7 +38,7 @@ from scenivid.engine.settings import resolve_times
 from scenivid.errors import Cancelled, ConfigError, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
 from scenivid.machine.arguments import check_flags
-from scenivid.notes import Note
+from scenivid.notes import Note, is_shortfall
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location, reveals_location
 
@@ -68,11 +68,14 @@ class Result:
     seconds: float
     characters: tuple[str, ...] = ()
     """As in `Report`; those of a skipped job come from its record."""
+    shortfalls: tuple[str, ...] = ()
+    """The parts of `message` which say that an output may be less than was asked for."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the fields as JSON-serializable values."""
         paths = {"source": str(self.source), "output": str(self.output)}
-        return {**vars(self), **paths, "characters": list(self.characters)}
+        values = {name: value for name, value in vars(self).items() if name != "shortfalls"}
+        return {**values, **paths, "characters": list(self.characters)}
 
 
 StartCallback = Callable[[int, Job], Progress | None]
@@ -347,7 +350,10 @@ class JobRunner:
         done = JobRecord(current, report.frames, size, lacks_faces=lacks_faces, characters=report.characters)
         write_record(record_file, done)
         notes = " ".join(report.notes)
-        return Result(job.source, job.output, "done", notes, report.frames, report.seconds, report.characters)
+        result = Result(job.source, job.output, "done", notes, report.frames, report.seconds)
+        return replace(
+            result, characters=report.characters, shortfalls=tuple(filter(is_shortfall, report.notes))
+        )
 
     def _fingerprint(self, job: Job) -> Fingerprint:
         style = job.settings.style
@@ -383,7 +389,8 @@ def _record_file(job: Job) -> Path:
 
 
 def _skipped(job: Job, reason: str) -> Result:
-    return Result(job.source, job.output, "skipped", reason, 0, 0.0)
+    is_short = reason in (_UNRECORDED, _HAS_LOCATION, _LACKS_FACES, _EARLIER_DRAWING)
+    return Result(job.source, job.output, "skipped", reason, 0, 0.0, shortfalls=(reason,) * is_short)
 
 
 def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fingerprint) -> Result:

@@ -25,6 +25,7 @@ from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
 
+_IS_RAW, _UNREADABLE = "a camera raw file: convert it first", "can't be read"
 _log = logging.getLogger(__name__)
 KINDS = ("auto", "frames", "pictures")
 _ANIMATED = frozenset((".gif", ".apng"))
@@ -134,7 +135,11 @@ class _Scanner:
             )
         for reason in dict.fromkeys(item.why for item in self.skipped):
             names = [str(item.path.relative_to(source)) for item in self.skipped if item.why == reason]
-            level = logging.WARNING if reason == cloud.NOT_DOWNLOADED else logging.INFO
+            level = (
+                logging.WARNING
+                if reason.startswith((cloud.NOT_DOWNLOADED, _IS_RAW, _UNREADABLE))
+                else logging.INFO
+            )
             _log.log(level, "skipped (%s): %s", reason, join_names(names, _MAX_LISTED))
 
     def _scan_folder(self, folder: Path, files: list[str]) -> Iterator[BatchSource]:
@@ -191,13 +196,13 @@ def _sniff(path: Path, has_videos: bool) -> BatchSource | SkippedPath:
     """Classify a file with an unusual suffix by its content; `has_videos` says if its folder has videos."""
     suffix = path.suffix.lower()
     if suffix in _RAW:
-        return SkippedPath(path, "a camera raw file: convert it first")
+        return SkippedPath(path, _IS_RAW)
     if suffix in _PROXIES and has_videos:
         return SkippedPath(path, "a camera's low-resolution proxy file")
     try:
         return _classify_content(path) if path.is_file() else SkippedPath(path, "not a regular file")
     except OSError as exc:
-        return SkippedPath(path, f"can't be read ({exc.strerror})")
+        return SkippedPath(path, f"{_UNREADABLE} ({exc.strerror})")
 
 
 def _classify_content(path: Path) -> BatchSource | SkippedPath:

@@ -92,7 +92,7 @@ def render_video(
 
         report = stylize_video(source, output, settings, progress, pool=pool)
     for note in report.notes:
-        terminal.say(note)
+        terminal.note(note)
     for character in report.characters:
         terminal.say(f'--character "{character}"', "character", logging.DEBUG)
     if settings.look.is_default and terminal.is_human_readable() and (hint := _real_hint(report, settings)):

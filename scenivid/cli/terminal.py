@@ -21,6 +21,7 @@ import click
 
 from scenivid.errors import OutputError
 from scenivid.machine.streams import normalize_stream
+from scenivid.notes import is_shortfall
 from scenivid.progress import ProgressState
 
 _log = logging.getLogger(__name__)
@@ -36,6 +37,11 @@ def escape_controls(text: str) -> str:
 def say(line: str, event: str = "note", level: int = logging.INFO) -> None:
     """Print a one-line message on stderr; `event` is its type in the JSON output."""
     _log.log(level, " ".join(line.split()), extra={"event": event})
+
+
+def note(line: str) -> None:
+    """Print a note about a result; --quiet silences it only if it is known to be harmless."""
+    say(line, level=logging.WARNING if is_shortfall(line) else logging.INFO)
 
 
 def fail(line: str) -> None:
@@ -143,9 +149,9 @@ def use_json() -> None:
 
 
 def quiet() -> None:
-    """From now on, print only errors."""
+    """From now on, print only errors and warnings."""
     for handler in _stderr_handlers():
-        handler.setLevel(logging.ERROR)
+        handler.setLevel(logging.WARNING)
 
 
 def add_log_file(path: Path) -> None:
@@ -196,7 +202,7 @@ def progress_line(state: ProgressState, on_stderr: bool) -> None:
 
 def formatter() -> logging.Formatter | None:
     """Return the formatter of stderr, or None under --quiet."""
-    formatters = [handler.formatter for handler in _stderr_handlers() if handler.level < logging.ERROR]
+    formatters = [handler.formatter for handler in _stderr_handlers() if handler.level < logging.WARNING]
     return formatters[0] if formatters else None
 
 

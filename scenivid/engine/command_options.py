@@ -74,7 +74,7 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
     "json": CommandOption("Logging", "flag", default=False, help="Print the result as JSON on stdout."),
     "progress": CommandOption("Logging", choices=("auto", "plain", "json"), default="auto",
         help="Progress format on stderr; auto is a bar on a terminal and plain lines elsewhere."),
-    "quiet": CommandOption("Logging", "flag", default=False, help="Print errors only."),
+    "quiet": CommandOption("Logging", "flag", default=False, help="Print only errors and warnings."),
     "log_file": CommandOption("Logging", "file", help="Append all messages to this file, with timestamps."),
     "verbose": CommandOption("Logging", "flag", is_shared=False, help="Print more details on stderr."),
     "debug": CommandOption("Logging", "flag", is_shared=False, help="Show the traceback of an error."),

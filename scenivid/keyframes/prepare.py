@@ -214,16 +214,17 @@ def _build_index(
         f"{one.name} is painted over {format_time(at.time)} (frame {at.frame}), according to {one.method}"
         for one, at in zip(listed, positions, strict=True)
     ]
-    notes += [
+    notes += _describe_unpainted_shots(scan, keyframes, transparent)
+    notes += _describe_method(scan, cel_shots) if request.propagation == "auto" else []
+    _log_notes(notes)
+    shortfalls = [
         f"{one.name} is not used, because cels can't come from beyond the trimmed range:"
         f" extend that to {format_time(_locate(one.sample.time, scan)[0])}, or pass --propagation flow"
         for one in ignored
     ]
-    notes += _describe_unpainted_shots(scan, keyframes, transparent)
-    notes += _describe_method(scan, cel_shots) if request.propagation == "auto" else []
     if request.face_models is None:
-        notes += describe_missing_models(keyframes)
-    _log_notes(notes)
+        shortfalls += describe_missing_models(keyframes)
+    _log_notes(shortfalls, logging.WARNING)
 
     # Matched to another shot, a layer's strokes would land on whatever has their place there.
     shots = {one.sample.shot for one in keyframes} if transparent else {*range(len(scan.shot_starts))}
@@ -266,7 +267,7 @@ def _build_index(
             _log_notes(notes[-1:])
     summary = Keyframes(positions, uncertain, transparent, tuple(sorted(cel_shots)))
     save_index(files, summary, min(cel_size if cel_shots else flow_size), index, entries)
-    return IndexManifest(notes, [file.name for file in (*files, *poses)], warnings)
+    return IndexManifest(notes, [file.name for file in (*files, *poses)], [*warnings, *shortfalls])
 
 
 def _find_elsewhere(

@@ -8,7 +8,10 @@ import sys
 import pytest
 from small_runs import make_clip
 
+from scenivid.batch import jobs
 from scenivid.cli import main
+from scenivid.engine.session import Session
+from scenivid.notes import Note
 
 FLICKER = "eval flicker in/a.mkv in/a.mkv --quick"
 BATCH = "batch in out --style none"
@@ -55,6 +58,19 @@ def test_json_progress_and_quiet_keep_stdout_empty(run):
     out, err = run(f"{BATCH} --progress json")
     assert not out and json.loads(err.splitlines()[-1])["event"] == "done"
     assert run(f"{BATCH} --quiet") == ("", "")
+
+
+@pytest.mark.parametrize(
+    "command", ["stylize in/a.mkv out.mkv", "batch in out", "batch in out --progress json"]
+)
+def test_quiet_hides_only_the_harmless_notes(run, monkeypatch, command):
+    notes = [f"Faces stay, because {Note.NO_FACE_MODELS}", f"HLG {Note.TONE_MAPPED}", "a note of a new kind"]
+    monkeypatch.setattr(Session, "notes", notes)
+    out, err = run(f"{command} --style none --quiet")
+    assert not out and [note in err for note in notes] == [True, False, True] and err.count("\n") == 2
+    if command == "batch in out":
+        monkeypatch.setattr(jobs, "_has_face_models", lambda: False)
+        assert "face" in run(f"{command} --style none --quiet").err
 
 
 def test_a_closed_pipe_has_its_own_exit_status():

@@ -156,6 +156,10 @@ def _print_summary(results: list[Result], jobs: int, skipped: list[SkippedPath],
     colours = [_COLOURS[status] for status, *_ in rows]
     printer = terminal.Results(as_json)
     printer.table(("status", "source", "frames", "seconds", "remarks"), rows, colours)
+    if not terminal.is_human_readable():  # the table is left out
+        for result in results:
+            for note in result.shortfalls:
+                terminal.note(f"{result.source}: {note}")
     counts = Counter[str](result.status for result in results)
     totals = {status: counts[status] for status in _COLOURS}
     unfinished = jobs - len(results)

@@ -110,7 +110,7 @@ def _with_keyframes(
     over = settings.style if has_style else None
     prepared = keyframe_settings(source, images, settings, shown=shown, over=over, propagation=propagation)
     if has_style and prepared.style != over:  # the transparency was padding, or holes in a sheet
-        terminal.say("--style has no effect, because the keyframes cover their frames")
+        terminal.note("--style has no effect, because the keyframes cover their frames")
     return prepared
 
 
