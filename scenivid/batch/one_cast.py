@@ -1,7 +1,7 @@
 """Surveys the sources of a batch together, and gives each job its part of their cast.
 
     .scenivid/cast.states     the characters, and where each source shows them; it stays
-    .scenivid/faces/          each source's surveyed faces, with their embeddings; removed when the batch ends
+    .scenivid/faces/          each source's surveyed faces, encrypted; removed when the batch ends
 
 The second is only a cache, through which shards divide the survey. A job that misses its file there surveys
 its own source again, with the same result.
@@ -30,6 +30,7 @@ from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.face_point import FacePoint, list_points, resolve_points, split_file
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.request import Request
+from scenivid.engine.resume.encryption import read_key
 from scenivid.engine.resume.fingerprint import content_digest, sample_digest, stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.resume.states import load_states, save_states
@@ -81,9 +82,7 @@ class _Record:
 
     def write(self, path: Path) -> None:
         with atomic.atomic_write(path) as part:
-            mode = part.stat().st_mode
             save_states({"version": VERSION, **vars(self)}, part)
-            part.chmod(mode)  # safetensors makes it private, and shards may belong to several users
 
 
 @dataclass(frozen=True)
@@ -317,7 +316,7 @@ def _survey_source(context: WorkerContext, source: _Source, lock: JobLock) -> So
         with open_video(source.path, how=settings.reading) as reader:
             request = Request(settings, (reader.info.height, reader.info.width), model_cache=context.cache)
         surveyor = open_surveyor(reader, request, plan_on_host(request), _load_models(settings))
-        return select_views(surveyor.list_people(source.views_file))
+        return select_views(surveyor.list_people(source.views_file, read_key(source.path)))
 
 
 def _load_models(settings: StylizeSettings) -> PeopleModels:

@@ -23,6 +23,7 @@ from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerConte
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.people.lineup import Lineup
+from scenivid.engine.resume.encryption import read_key
 from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Boundary, Journal, read_journal
 from scenivid.engine.resume.work_folder import SCAN_FOLDER, settings_for_resume
@@ -264,6 +265,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
     earlier = job.read_part(0)  # a repeated scan keeps the values that 'auto' was resolved to
     resolved = {} if earlier is None else earlier.resolved
     journal = Journal(job.work_folder / SCAN_FOLDER, job.fingerprint, resolved=resolved)
+    key = read_key(job.source)
     firsts = [0]
 
     def add_part(boundary: Boundary, states: States) -> None:
@@ -274,7 +276,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
             if job.read_part(boundary.frames) is None:
                 folder.mkdir(exist_ok=True)
                 part = Journal(folder, job.fingerprint, resolved=journal.resolved)
-                part.save_boundary(replace(boundary, notes=()), states)
+                part.save_boundary(replace(boundary, notes=()), states, key)
                 part.write()
         firsts.append(boundary.frames)
         context.send(_PartEnd(boundary.frames))
@@ -324,8 +326,9 @@ def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report
         journal.shots = None if journal.shots is None or part.shots is None else journal.shots + part.shots
         outcomes.merge(part.boundary.outcomes if part.boundary else None)
         notes += tuple(part.boundary.notes) if part.boundary else ()  # an earlier run may have finished it
+    end = replace(plan.end, notes=notes, outcomes=outcomes.stored())
     with atomic.output_errors(job.work_folder):
-        journal.save_boundary(replace(plan.end, notes=notes, outcomes=outcomes.stored()), ())
+        journal.save_boundary(end, (), read_key(job.source))
     with job.open_session(journal, context, finalize=True) as session:
         session.stylize(0)
     return make_report(session, plan.end.frames, job.output)

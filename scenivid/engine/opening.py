@@ -15,6 +15,7 @@ from scenivid.engine.chain import Chain
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_format
 from scenivid.engine.prestylized.reader import has_own_flicker, open_prestylized
+from scenivid.engine.resume.encryption import read_key
 from scenivid.engine.resume.journal import Journal
 from scenivid.engine.schedule import needs_planes
 from scenivid.engine.settings import StylizeSettings
@@ -86,6 +87,7 @@ class OpenFiles:
             own_flicker=own_flicker,
             work_folder=work_folder,
             job_folder=job_folder,
+            key=read_key(source),
             known_orders=first.known_orders,
         )
 

@@ -83,6 +83,8 @@ class Request:
     """Where frames may wait on the disk; None for the system's temporary folder."""
     job_folder: Path | None = None
     """What all workers and passes of a job share, and is deleted with it; None if it has no such folder."""
+    key: bytes = field(default=b"", repr=False)
+    """Encrypts what the run saves in either folder; see `resume.encryption`."""
     known_orders: tuple[str, ...] = ()
     """For a resumed run, the `ReadSettings.known_orders` with which it began."""
     lineup: Lineup | None = None

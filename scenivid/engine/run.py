@@ -17,6 +17,7 @@ from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.people.lineup import Lineup
+from scenivid.engine.resume.encryption import read_key
 from scenivid.engine.resume.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.resume.finished import find_result, load_finished, mark_finished
 from scenivid.engine.resume.journal import Journal
@@ -149,7 +150,7 @@ def stylize_cached(
 
     def render(journal: Journal, earlier: EarlierOutput | None) -> Report:
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
-        if restarts := journal.boundary is not None and not journal.load_states():
+        if restarts := journal.boundary is not None and not journal.load_states(read_key(source)):
             journal.segments, journal.boundary, journal.shots, journal.seconds = [], None, [], 0.0
         with Session(source, output, settings, journal, stylizer, cache, earlier, lineup) as session:
             if restarts:

@@ -99,7 +99,7 @@ class Session:
             if may_copy and (self._plan is None or self._plan.draws_faces):
                 self._chain = build(self._request)  # all looks share the survey of the run's own settings
             if self._plan is None:
-                self._chain.restore(journal.load_states())
+                self._chain.restore(journal.load_states(self._request.key))
             self._resources = stack.pop_all()
 
     @property
@@ -218,7 +218,7 @@ class Session:
                 continue
             chain = self._build_for(span.look.entry)
             if cursor.position > span.cut.previous:
-                chain.restore(self._journal.load_states())
+                chain.restore(self._journal.load_states(self._request.key))
             self._render(chain, span.last, stop, progress)
             if cursor.position == span.last:
                 cursor.end_segment(STATES_AT_KNOWN_CUT)

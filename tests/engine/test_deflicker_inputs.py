@@ -21,6 +21,8 @@ from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import opening, session
 from scenivid.engine.prestylized.reader import PrestylizedReader
+from scenivid.engine.resume.encryption import read_key
+from scenivid.engine.resume.states import load_states, save_states
 from scenivid.stages.colour_memory.flash_note import merge_notes, write_flash_note
 from scenivid.stages.shots import SegmentLengths
 
@@ -365,6 +367,7 @@ def test_a_single_video_resumes_from_the_state_of_release_1_7(tmp_path, monkeypa
     paths = list(tmp_path.glob(".out.mkv.work/*.states"))
     assert paths
     for path in paths:
+        save_states(load_states(path, read_key(video)), path)
         with safe_open(path, "np") as file:
             structure = file.metadata()["structure"]
         earlier = json.dumps(json.loads(structure, object_hook=as_in_release_1_7))

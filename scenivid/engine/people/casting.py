@@ -41,9 +41,9 @@ def cast_people(
     if request.reader is not None and (lineup or can_survey(request.reader)):
         surveyor = open_surveyor(request.reader, request, plan, models)
         if lineup:
-            survey = survey_with(lineup.members, surveyor.list_people(lineup.views_file))
+            survey = survey_with(lineup.members, surveyor.list_people(lineup.views_file, request.key))
         else:
-            survey = request.shot.survey or surveyor.finish(request.job_folder)
+            survey = request.shot.survey or surveyor.finish(request.job_folder, request.key)
         if survey.roster and request.settings.face_recognition == "on" and not models.has_embedding:
             request.notes.append(_BY_COLOURS)
         if survey.roster and plan.layered and host_scene(request, plan, models) is None:

@@ -114,31 +114,31 @@ class Surveyor:
             self._frames.close()
             self._frames = None
 
-    def finish(self, folder: Path | None) -> Survey:
+    def finish(self, folder: Path | None, key: bytes) -> Survey:
         """The whole survey. A job's work folder keeps it for its workers and for `--resume`."""
         if folder is not None:
             with suppress(CheckpointError):
-                stored: Survey = load_states(folder / _FILE)
+                stored: Survey = load_states(folder / _FILE, key)
                 return stored
         with closing(self):
             survey = self.advance()
         assert survey is not None
         if folder is not None:
             with atomic.output_errors(folder):
-                save_states(survey, folder / _FILE)
+                save_states(survey, folder / _FILE, key)
         return survey
 
-    def list_people(self, file: Path) -> list[list[FaceView]]:
-        """The views of each person. `file` caches them, embeddings included, and may vanish at any time."""
+    def list_people(self, file: Path, key: bytes) -> list[list[FaceView]]:
+        """The views of each person. `file` caches them, encrypted with `key`, and may vanish at any time."""
         with suppress(CheckpointError):
-            return list(load_states(file))
+            return list(load_states(file, key))
         with closing(self):
             self._survey_frames(inf)
         people = find_people(self._views)
         with suppress(OSError):
             file.parent.mkdir(exist_ok=True)
             with atomic.replacing(file) as part:
-                save_states(people, part)
+                save_states(people, part, key)
         return people
 
     def _survey_frames(self, deadline: float) -> bool:

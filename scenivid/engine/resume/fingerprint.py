@@ -195,12 +195,12 @@ def content_digest(path: Path, quick: bool = False) -> str:
 
 def stamp_digest(path: Path) -> str:
     """Summarize the `file_version` of a file, or of each image of a sequence."""
-    return entry_name([(file.name, file_version(file)) for file in _input_files(path)])
+    return entry_name([(file.name, file_version(file)) for file in input_files(path)])
 
 
 def sample_digest(path: Path) -> str:
     """The `content_digest` of releases up to 2.1. If it is unchanged, a large file may still have changed."""
-    sizes = (file.stat().st_size for file in _input_files(path))
+    sizes = (file.stat().st_size for file in input_files(path))
     return _digest_files(path, samples=any(size > _SAMPLED_BLOCKS * _BLOCK_BYTES for size in sizes))
 
 
@@ -422,7 +422,7 @@ def _sequence_files(path: Path) -> list[os.DirEntry[str]]:
     return [frames[name] for name in sorted(match_pattern(path, list(frames)))]
 
 
-def _input_files(path: Path) -> tuple[Path, ...]:
+def input_files(path: Path) -> tuple[Path, ...]:
     """A file, or the images of a sequence; none for a pipe or a missing input."""
     if is_pipe(path) or not (path.exists() or is_pattern(path)):
         return ()
@@ -431,7 +431,7 @@ def _input_files(path: Path) -> tuple[Path, ...]:
 
 
 def _count_bytes(path: Path) -> int:
-    return sum(file.stat().st_size for file in _input_files(path))
+    return sum(file.stat().st_size for file in input_files(path))
 
 
 def _try_sample_digest(path: Path) -> str:
@@ -442,7 +442,7 @@ def _try_sample_digest(path: Path) -> str:
 
 
 def _digest_files(path: Path, samples: bool) -> str:
-    if not (files := _input_files(path)):
+    if not (files := input_files(path)):
         return ""
     key = entry_name("samples" if samples else "all bytes", files, stamp_digest(path))
     return _cached_digest(path.absolute(), files, key, samples)

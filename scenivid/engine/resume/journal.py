@@ -31,7 +31,7 @@ worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % large
 _MIN_SEGMENT_FRAMES = 48
 _MAX_SEGMENT_FRAMES = 600
 _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
-_VERSION = 4
+_VERSION = 5
 """Version of the journal format."""
 
 
@@ -171,11 +171,13 @@ class Journal:
         self.resolved = dict(resolved)
         self._segment_start = time.monotonic()  # downloading and loading the models isn't rendering
 
-    def load_states(self) -> States:
+    def load_states(self, key: bytes) -> States:
         """Load the state of the stages at the boundary; raise `CheckpointError` if its file is damaged."""
-        return () if self.boundary is None else migrate_states(load_states(self._states_file(self.frames)))
+        if self.boundary is None:
+            return ()
+        return migrate_states(load_states(self._states_file(self.frames), key))
 
-    def add(self, segment: Segment, boundary: Boundary, states: States) -> None:
+    def add(self, segment: Segment, boundary: Boundary, states: States, key: bytes) -> None:
         """Record a finished segment, the boundary at which it ends, and the state of the stages there.
 
         Raises:
@@ -183,7 +185,7 @@ class Journal:
         """
         with atomic.output_errors(self.folder):
             previous = self.frames
-            self.save_boundary(boundary, states)
+            self.save_boundary(boundary, states, key)
             self.segments.append(segment)
             now = time.monotonic()
             self.seconds += now - self._segment_start
@@ -197,11 +199,11 @@ class Journal:
         if self.shots is not None and not (self.shots and self.shots[-1].cut == start.cut):
             self.shots.append(start)
 
-    def save_boundary(self, boundary: Boundary, states: States) -> None:
+    def save_boundary(self, boundary: Boundary, states: States, key: bytes) -> None:
         """Set the boundary at which the next segment begins, and save the state of the stages there."""
         self.boundary = boundary
         path = self._states_file(boundary.frames)
-        save_states(states, path)
+        save_states(states, path, key)
         atomic.sync(path)
 
     def write(self) -> None:

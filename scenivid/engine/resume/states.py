@@ -19,13 +19,16 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from safetensors import SafetensorError, safe_open
-from safetensors.numpy import save_file
+from safetensors import SafetensorError
+from safetensors.numpy import load, save
 
+from scenivid.engine.resume.encryption import decrypt, encrypt
 from scenivid.errors import RESTART_ADVICE, DamagedRunError
 from scenivid.machine.lazy import torch
 
 _HEADER_KEY = "structure"
+_LENGTH_BYTES = 8
+_ENCRYPTED = "encrypted"
 STATE_CLASSES = {
     "Adaptation": "anime.drawing.exposure",
     "Character": "anime.faces.character",
@@ -72,35 +75,49 @@ _DROPPED_FIELDS = {"FaceTraits": "thin_moustache", "FacialHair": "tuft_length", 
 """The field that earlier releases stored for a class, and that it no longer has."""
 
 
-def save_states(states: object, path: Path) -> None:
-    """Write `states` to a safetensors file.
+def save_states(states: object, path: Path, key: bytes | None = None) -> None:
+    """Write `states` to a safetensors file. With a `key`, its only array is the encrypted file of them.
 
     Raises:
         TypeError: they hold a type that can't be stored, which is a bug in a stage.
         OSError: the file can't be written.
     """
-    tensors: dict[str, Any] = {}
-    header = {_HEADER_KEY: json.dumps(_pack(states, tensors))}
+    content = _serialize(states)
+    if key is not None:
+        content = _serialize({_ENCRYPTED: np.frombuffer(encrypt(content, key), np.uint8)})
+    path.write_bytes(content)
+
+
+def load_states(path: Path, key: bytes | None = None) -> Any:
+    """Read what `save_states` wrote with this key or with none; raise `CheckpointError` if it is unusable."""
     try:
-        if any(_is_tensor(value) for value in tensors.values()):
-            from safetensors.torch import save_file as save_tensors
-
-            save_tensors({key: torch.as_tensor(value) for key, value in tensors.items()}, path, header)
-        else:
-            save_file({name: np.asarray(value) for name, value in tensors.items()}, path, header)
-    except SafetensorError as exc:  # it wraps the operating system's error
-        raise OSError(str(exc)) from exc
-
-
-def load_states(path: Path) -> Any:
-    """Read the stage states that `save_states` wrote; raise `CheckpointError` if the file is unusable."""
-    try:
-        with safe_open(path, "np") as file:
-            structure = file.metadata()[_HEADER_KEY]
-        with safe_open(path, "pt" if '"tensor"' in structure else "np") as file:
-            return _unpack(json.loads(structure), {name: file.get_tensor(name) for name in file.keys()})  # noqa: SIM118
+        states = _deserialize(path.read_bytes())
+        if isinstance(states, dict) and _ENCRYPTED in states:
+            states = _deserialize(decrypt(states[_ENCRYPTED].tobytes(), key or b""))
     except (OSError, SafetensorError, ValueError, KeyError, TypeError, AttributeError, ImportError) as exc:
         raise DamagedRunError(f"{path} is damaged: {RESTART_ADVICE} ({exc})") from exc
+    return states
+
+
+def _serialize(states: object) -> bytes:
+    tensors: dict[str, Any] = {}
+    header = {_HEADER_KEY: json.dumps(_pack(states, tensors))}
+    if any(map(_is_tensor, tensors.values())):
+        from safetensors.torch import save as save_tensors
+
+        return save_tensors({name: torch.as_tensor(value) for name, value in tensors.items()}, header)
+    return save(tensors, header)
+
+
+def _deserialize(content: bytes) -> Any:
+    # The library reads the header only of a file; see https://github.com/huggingface/safetensors#format.
+    header_end = _LENGTH_BYTES + int.from_bytes(content[:_LENGTH_BYTES], "little")
+    structure = json.loads(content[_LENGTH_BYTES:header_end])["__metadata__"][_HEADER_KEY]
+    if '"tensor"' in structure:
+        from safetensors.torch import load as load_tensors
+
+        return _unpack(json.loads(structure), load_tensors(content))
+    return _unpack(json.loads(structure), load(content))
 
 
 def _pack(value: Any, tensors: dict[str, Any]) -> Any:

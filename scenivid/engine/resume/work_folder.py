@@ -2,7 +2,7 @@
 
     .out.mp4.work/journal.json       the source, the settings with 'auto' resolved, and the finished segments
                   000000.data …      the encoded segments; or frames/, for an image sequence
-                  00000250.states    the state of the stages after that many frames (see `states`)
+                  00000250.states    the state of the stages after that many frames (see `encryption`)
                   result             the complete file, until it has its name (see `finished`)
     .out.mp4.replaced.work/ …        stopped runs that a later command is replacing
 

@@ -74,8 +74,8 @@ def test_a_new_process_opens_a_state_without_pytorch(tmp_path):
     """The file names no module, so a class can move. The one inside isn't registered."""
     save_states(TransitionDetector(handover=Handover()), tmp_path / "s")
     assert b"scenivid" not in (tmp_path / "s").read_bytes()
-    code = "import sys; from scenivid.engine.resume.states import load_states;"
-    code += "print(type(load_states('s').handover).__name__, 'torch' in sys.modules)"
+    code = "import pathlib, sys; from scenivid.engine.resume.states import load_states;"
+    code += "print(type(load_states(pathlib.Path('s')).handover).__name__, 'torch' in sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True)
     assert done.stdout.strip() == "Handover False", done.stderr
 
