@@ -26,6 +26,8 @@ Video = Sequence[Bitmap]
 _NOMINAL_SIDE = 360
 _UNCLIPPED_PERCENT = 65
 _BLANK_SHARE = 0.45
+_PAN_PER_S = (200, 10)
+"""Pixels to the right and down: an ordinary pan by hand."""
 _DRIFT_COLOUR = np.array([1, -0.3, -1], np.float32)
 _RED_CHROMA = np.array([1, -0.509, 0], np.float32)
 """A change of colour that keeps the luma."""
@@ -71,6 +73,41 @@ def make_controls(frames: Video, rate_hz: float, seed: int = 0) -> Iterator[Cont
         "moved drawing", "stable", _move(still, len(frames)), lambda: _move(_draw(still), len(frames))
     )
     yield from _blank_controls(still, len(frames), rate_hz, seed)
+    yield from sky_controls(still, len(frames), rate_hz, seed)
+
+
+def sky_controls(still: Image, count: int, rate_hz: float, seed: int = 0) -> Iterator[Control]:
+    """In a fast pan, clouds are painted on a clear sky, whose vignette and codec blocks stay in place."""
+    shot = _Shot([still], rate_hz, np.random.default_rng(seed))
+    rows, columns = np.indices(still.shape[:2], np.float32)
+    times_s = np.arange(count) / rate_hz
+
+    def pan(image: Image, time_s: float, offset: Any = (0, 0)) -> Image:
+        x, y = (np.multiply(_PAN_PER_S, time_s) + offset) * _scale(still)
+        moved = columns + np.float32(x), rows + np.float32(y)
+        return cv2.remap(image, *moved, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).reshape(*rows.shape, -1)
+
+    is_sky = (rows < _BLANK_SHARE * len(still)).astype(np.float32)
+    clear = (200 - 30 * rows / len(still) - 30 * np.square(columns / rows.shape[1] - 0.5))[..., None]
+    areas = [pan(is_sky, time_s) for time_s in times_s]
+    filmed = [area * clear + (1 - area) * pan(still, at) for area, at in zip(areas, times_s, strict=True)]
+    source = _reencode(_quantize(image + shot.draw_noise(1)[..., None] for image in filmed))
+    clouds, others = (45 * np.tanh(4 * shot.draw_noise(30)) for _ in range(2))
+    jolts = shot.rng.normal(0, 3, (count, 2))
+
+    def paint(draw: Callable[[int, float], Image]) -> Video:
+        return _quantize(filmed[index] + areas[index] * draw(index, at) for index, at in enumerate(times_s))
+
+    skies: dict[tuple[str, str], Callable[[int, float], Image]] = {
+        ("steady clouds", "stable"): lambda _, at: pan(clouds, at),
+        ("distant clouds", "stable"): lambda _, at: pan(clouds, 0.8 * at),
+        ("jolting clouds", "flickers"): lambda index, at: pan(clouds, at, jolts[index]),
+        ("slipping clouds", "drifts"): lambda _, at: pan(clouds, at, (0, 40 * at)),
+        ("overtaking clouds", "drifts"): lambda _, at: pan(clouds, 1.4 * at),
+        ("changing clouds", "drifts"): lambda _, at: pan(clouds + min(float(at), 1) * (others - clouds), at),
+    }
+    for (name, truth), draw in skies.items():
+        yield Control(f"{name} in a fast pan", truth, source, partial(paint, draw))
 
 
 def _blank_controls(still: Image, count: int, rate_hz: float, seed: int) -> Iterator[Control]:

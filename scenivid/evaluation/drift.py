@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow
+from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow, find_blank
 from scenivid.evaluation.hotspots import Mask, local_share, update_hotspot
 from scenivid.evaluation.lockstep import FlowFunction, FrameSet
 from scenivid.evaluation.popping import LocalRange, Tally
@@ -74,6 +74,8 @@ class _Chain:
     start: _Sample
     flow: Flow
     """From `start` to the latest sample."""
+    backdrops: Sequence[Flow]
+    """The same for what each video shows in the source's blank areas."""
     steps: int = 0
 
 
@@ -115,7 +117,8 @@ class DriftMeter:
                 else:
                     self._end_shot(chains, latest)
                 if not chains or chains[-1].steps == _CHAIN_SPACING:
-                    chains.append(_Chain(sample, np.zeros((*sample.size, 2), np.float32)))
+                    flow, *backdrops = np.zeros((1 + len(self.tallies), *sample.size, 2), np.float32)
+                    chains.append(_Chain(sample, flow, backdrops))
                 latest = sample
             yield frames
         self._end_shot(chains, latest)
@@ -127,8 +130,14 @@ class DriftMeter:
         if chains[0].steps == self._steps:
             self._compare(chains.popleft(), latest)
         step = resize_flow(self._flow(latest.source, sample.source), sample.size)
+        # A camera can't be fitted to a whole chain, since much of a pan has left the frame by its end.
+        source, seconds = latest.images[0], sample.source.time_s - latest.source.time_s
+        camera = camera_flow(step, source)
+        pairs = zip(latest.images, sample.images, strict=True)
+        steps = [step, *(backdrop_flow(camera, source, first, last, seconds) for first, last in pairs)]
         for chain in chains:
-            chain.flow += displace(step, chain.flow)
+            for flow, one in zip((chain.flow, *chain.backdrops), steps, strict=True):
+                flow[:] += displace(one, flow)
             chain.steps += 1
 
     def _end_shot(self, chains: deque[_Chain], latest: _Sample | None) -> None:
@@ -147,15 +156,15 @@ class DriftMeter:
         # The chain wanders on a flat wall, and is dragged along by what passes it, or by rolling bands.
         change = change_without_exposure(start.images[0].astype(np.float32), end.images[0].astype(np.float32))
         may_be_still = _is_small(np.abs(change))
-        camera = camera_flow(chain.flow, start.images[0])
+        is_blank = find_blank(start.images[0])
         for video, tally in enumerate(self.tallies):
             first, last = start.images[video], end.images[video]
             limit = _CHANGED_LEVELS * max(_MIN_GAIN, min(start.gains[video], end.gains[video]))
             is_still = may_be_still & (_distance(first, last) <= limit)
             found = tested & ~is_still & (_distance(first, warped[video]) > limit)
             if found.any():
-                backdrop = backdrop_flow(camera, start.images[0], first, last)
-                may_follow = _is_same(start.images[0], displace(end.images[0], backdrop))
+                backdrop = chain.backdrops[video]
+                may_follow = is_blank | _is_same(start.images[0], displace(end.images[0], backdrop))
                 follows = (_distance(first, displace(last, backdrop)) <= limit) | ~_stays_inside(backdrop)
                 found &= ~(may_follow & follows)
             tally.add(found, tested)

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.evaluation.blank_areas import camera_flow
+from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow, find_blank
 from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, update_hotspot, window_side
 from scenivid.evaluation.lockstep import CELL, FrameSet
 from scenivid.evaluation.popping import Tally
@@ -130,9 +130,12 @@ class StabilityMeter:
 def compare_cells(earlier: FrameSet, previous: FrameSet, current: FrameSet, flow: Flow) -> CellChanges:
     """Measure three consecutive frames. `flow` is the source's from `previous` to `current`, at any size."""
     flow = resize_flow(flow, previous.reduced[0].shape[:2])
-    camera = camera_flow(flow, previous.reduced[0])
-    triples = zip(earlier.reduced, previous.reduced, current.reduced, strict=True)
-    videos = [_measure_scales(triple, flow, camera) for triple in triples]
+    source, seconds = previous.reduced[0], current.time_s - previous.time_s
+    camera, is_blank = camera_flow(flow, source), find_blank(source)[..., None]
+    videos = []
+    for triple in zip(earlier.reduced, previous.reduced, current.reduced, strict=True):
+        backdrop = backdrop_flow(camera, source, triple[1], triple[2], seconds)
+        videos.append(_measure_scales(triple, flow, np.where(is_blank, backdrop, camera)))
     source_fine, source_coarse = videos[0]
     responses = list(map(_measure_response, previous.reduced, current.reduced))
     changed = responses[0] > _SOURCE_CHANGE
