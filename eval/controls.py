@@ -85,7 +85,9 @@ def sky_controls(still: Image, count: int, rate_hz: float, seed: int = 0) -> Ite
     def pan(image: Image, time_s: float, offset: Any = (0, 0)) -> Image:
         x, y = (np.multiply(_PAN_PER_S, time_s) + offset) * _scale(still)
         moved = columns + np.float32(x), rows + np.float32(y)
-        return cv2.remap(image, *moved, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).reshape(*rows.shape, -1)
+        return cv2.remap(image, *moved, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).reshape(
+            *rows.shape, -1
+        )
 
     is_sky = (rows < _BLANK_SHARE * len(still)).astype(np.float32)
     clear = (200 - 30 * rows / len(still) - 30 * np.square(columns / rows.shape[1] - 0.5))[..., None]

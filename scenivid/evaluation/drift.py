@@ -21,9 +21,9 @@ from scenivid.evaluation.hotspots import Mask, local_share, update_hotspot
 from scenivid.evaluation.lockstep import FlowFunction, FrameSet
 from scenivid.evaluation.popping import LocalRange, Tally
 from scenivid.evaluation.stability import WHITE_LEVEL, change_without_exposure, contrast_gains
-from scenivid.evaluation.warping import Flow, resize_flow
+from scenivid.evaluation.warping import Flow, resize_flow, stays_inside
 from scenivid.imaging.planes import Grey, cv
-from scenivid.motion.sampler import displace, ends_inside
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _SHORT_SIDE = 270
@@ -149,7 +149,7 @@ class DriftMeter:
     def _compare(self, chain: _Chain, end: _Sample) -> None:
         start = chain.start
         warped = [displace(image, chain.flow) for image in end.images]
-        tested = _is_same(start.images[0], warped[0]) & _stays_inside(chain.flow)
+        tested = _is_same(start.images[0], warped[0]) & stays_inside(chain.flow)
         tested &= _has_same_exposure(start.images[0], warped[0])
         if tested.mean() < _MIN_TESTED_SHARE:
             return
@@ -165,7 +165,7 @@ class DriftMeter:
             if found.any():
                 backdrop = chain.backdrops[video]
                 may_follow = is_blank | _is_same(start.images[0], displace(end.images[0], backdrop))
-                follows = (_distance(first, displace(last, backdrop)) <= limit) | ~_stays_inside(backdrop)
+                follows = (_distance(first, displace(last, backdrop)) <= limit) | ~stays_inside(backdrop)
                 found &= ~(may_follow & follows)
             tally.add(found, tested)
             shown = (start.images[0], warped[0]), (first, warped[video])
@@ -176,10 +176,6 @@ class DriftMeter:
                 )
                 if tally is self.tallies[-1]:
                     self.worst_time_s = end.source.time_s
-
-
-def _stays_inside(flow: Flow) -> Mask:
-    return np.asarray(ends_inside(np.moveaxis(flow, 2, 0)), bool)
 
 
 def _has_same_exposure(first: Bitmap, second: Bitmap) -> Mask:

@@ -18,7 +18,7 @@ from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow, find_bla
 from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, update_hotspot, window_side
 from scenivid.evaluation.lockstep import CELL, FrameSet
 from scenivid.evaluation.popping import Tally
-from scenivid.evaluation.warping import Flow, resize_flow
+from scenivid.evaluation.warping import Flow, resize_flow, stays_inside
 from scenivid.imaging.planes import Plane, cv
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
@@ -135,7 +135,7 @@ def compare_cells(earlier: FrameSet, previous: FrameSet, current: FrameSet, flow
     videos = []
     for triple in zip(earlier.reduced, previous.reduced, current.reduced, strict=True):
         backdrop = backdrop_flow(camera, source, triple[1], triple[2], seconds)
-        videos.append(_measure_scales(triple, flow, np.where(is_blank, backdrop, camera)))
+        videos.append(_measure_scales(triple, flow, np.where(is_blank, backdrop, camera), is_blank))
     source_fine, source_coarse = videos[0]
     responses = list(map(_measure_response, previous.reduced, current.reduced))
     changed = responses[0] > _SOURCE_CHANGE
@@ -188,9 +188,14 @@ def _update(worst: Hotspot | None, values: Plane, found: Mask, changes: CellChan
     return spot and spot.rescale(found.shape, changes.size)
 
 
-def _measure_scales(frames: Sequence[Bitmap], flow: Flow, camera: Flow) -> tuple[_Energies, _Energies]:
+def _measure_scales(
+    frames: Sequence[Bitmap], flow: Flow, camera: Flow, is_blank: Mask
+) -> tuple[_Energies, _Energies]:
     first, second, third = (frame.astype(np.float32) for frame in frames)
-    images = displace(first, -flow), second, displace(third, flow), third, displace(third, camera)
+    # Where paint leaves the frame, a blank source has no change that would excuse it.
+    leaves = is_blank & ~stays_inside(camera)[..., None]
+    with_camera = np.where(leaves, second, displace(third, camera))
+    images = displace(first, -flow), second, displace(third, flow), third, with_camera
     coarse = [_coarsen(image) for image in images]
     return _measure_energies(images, CELL), _measure_energies(coarse, 1)
 

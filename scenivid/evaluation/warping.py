@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.jit.kernels import clamp, helper, kernel, lerp
 from scenivid.imaging.planes import Grey, Plane
+from scenivid.motion.sampler import ends_inside
 from scenivid.pixels import Bitmap
 
 Frames = NDArray[np.float32]
@@ -79,6 +80,11 @@ def resize_flow(flow: Flow, size: tuple[int, ...]) -> Flow:
         return flow
     scales = np.divide(size, flow.shape[:2])[::-1]
     return np.asarray(cv2.transform(cv2.resize(flow, size[::-1]), np.diag(scales)), np.float32)
+
+
+def stays_inside(flow: Flow) -> NDArray[np.bool_]:
+    """The pixels whose flow ends within the frame, [H, W]."""
+    return np.asarray(ends_inside(np.moveaxis(flow, 2, 0)), bool)
 
 
 def to_bitmap(frame: Frames) -> Bitmap:
