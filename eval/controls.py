@@ -79,15 +79,20 @@ def make_controls(frames: Video, rate_hz: float, seed: int = 0) -> Iterator[Cont
 def sky_controls(still: Image, count: int, rate_hz: float, seed: int = 0) -> Iterator[Control]:
     """In a fast pan, clouds are painted on a clear sky, whose vignette and codec blocks stay in place."""
     shot = _Shot([still], rate_hz, np.random.default_rng(seed))
-    rows, columns = np.indices(still.shape[:2], np.float32)
+    grid: Image = np.indices(still.shape[:2], np.float32)
+    rows, columns = grid[0], grid[1]
     times_s = np.arange(count) / rate_hz
 
     def pan(image: Image, time_s: float, offset: Any = (0, 0)) -> Image:
         x, y = (np.multiply(_PAN_PER_S, time_s) + offset) * _scale(still)
-        moved = columns + np.float32(x), rows + np.float32(y)
-        return cv2.remap(image, *moved, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).reshape(
-            *rows.shape, -1
+        moved = cv2.remap(
+            image,
+            columns + np.float32(x),
+            rows + np.float32(y),
+            cv2.INTER_LINEAR,
+            borderMode=cv2.BORDER_REFLECT,
         )
+        return np.atleast_3d(moved)
 
     is_sky = (rows < _BLANK_SHARE * len(still)).astype(np.float32)
     clear = (200 - 30 * rows / len(still) - 30 * np.square(columns / rows.shape[1] - 0.5))[..., None]
