@@ -11,10 +11,13 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+import cv2
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, join_names
+from scenivid.imaging.planes import cv
 from scenivid.machine.hidden import is_hidden
 from scenivid.machine.times import FORMS, FrameCount, parse_time
 from scenivid.pixels import Bitmap
@@ -26,6 +29,10 @@ _IMAGE_SUFFIXES = (*STILL_SUFFIXES, ".avif")
 """Other files are skipped, such as backup copies (`frame.png~`)."""
 OPAQUE = 240
 """Alpha from which an image counts as opaque: soft brushes leave values just below 255."""
+_WIDEST_GAP = 0.02
+"""The fraction of the shorter side up to which a clear edge, seam or speck is an accident of painting."""
+_MOST_GAPS = 0.1
+"""The share of an image that such gaps can have. A layer of dense strokes has more."""
 _MAX_LISTED = 3
 """Skipped files that a warning lists by name."""
 _log = logging.getLogger(__name__)
@@ -108,7 +115,16 @@ def read_shorter_side(path: Path) -> int:
 
 
 def read_keyframe(path: Path) -> Bitmap:
-    """Read RGB, [H, W, 3], or for an image with transparency, premultiplied RGBA, [H, W, 4].
+    """Read RGB, [H, W, 3], or for a layer, premultiplied RGBA, [H, W, 4].
+
+    Raises:
+        DataError: it can't be decoded.
+    """
+    return fill_gaps(read_with_alpha(path))
+
+
+def read_with_alpha(path: Path) -> Bitmap:
+    """Read RGB, [H, W, 3], or for an image with any transparency, premultiplied RGBA, [H, W, 4].
 
     Raises:
         DataError: it can't be decoded.
@@ -121,6 +137,22 @@ def read_keyframe(path: Path) -> Bitmap:
     if alpha.min() >= OPAQUE:
         return over_white
     return np.dstack([np.maximum(over_white, 255 - alpha) - (255 - alpha), alpha])
+
+
+def fill_gaps(image: Bitmap) -> Bitmap:
+    """Convert premultiplied RGBA to RGB if it is opaque except for narrow gaps. Return others unchanged."""
+    if image.shape[2] == 3:
+        return image
+    is_clear = (image[..., 3] < OPAQUE).view(np.uint8)
+    side = math.ceil(_WIDEST_GAP * min(is_clear.shape)) + 1
+    areas = cv.erode(is_clear, np.ones((side, side), np.uint8), borderValue=0)
+    return image if areas.any() or is_clear.mean() > _MOST_GAPS else flatten(image, is_clear > 0)
+
+
+def flatten(image: Bitmap, holes: NDArray[np.bool_]) -> Bitmap:
+    """Convert premultiplied RGBA to RGB. These holes are inpainted, and other clear areas become white."""
+    over_white = image[..., :3] + (255 - image[..., 3:])
+    return np.asarray(cv.inpaint(over_white, holes.view(np.uint8), 3, cv2.INPAINT_TELEA))
 
 
 def _list_item(item: PaintedImage | Path | str, clock: FrameClock | None) -> list[PaintedImage]:

@@ -12,7 +12,7 @@ import numpy as np
 from scenivid.errors import DataError
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.align import check_size, crop_to_overlap
-from scenivid.keyframes.files import OPAQUE, PaintedImage, read_keyframe
+from scenivid.keyframes.files import OPAQUE, PaintedImage, fill_gaps, flatten, read_with_alpha
 from scenivid.keyframes.frame import display_size, format_time, resize_image
 from scenivid.keyframes.locate import BY_CONTENT, KeyframeMatch, locate_frame, locate_saved, read_stated_times
 from scenivid.keyframes.numbering import numbering_base
@@ -98,7 +98,7 @@ def find_paintings(
     likely = list(dict.fromkeys([*saved, *likely, *single]))
     awaited = [frame for time in saved if len(images) <= len(saved) and (frame := search.read_at(time))]
     for origin in images:
-        image, is_stated = read_keyframe(origin.path), bool(read_stated_times(origin.path))
+        image, is_stated = read_with_alpha(origin.path), bool(read_stated_times(origin.path))
         if origin.time is None and not is_stated and (panels := _split_sheet(origin, image, search)):
             yield from panels
             continue
@@ -128,21 +128,18 @@ def _undo_resampling(frame: Bitmap, panel: Bitmap) -> Bitmap:
 
 
 def _as_frame(origin: PaintedImage, image: Bitmap, search: FrameSearch) -> Bitmap:
-    """Give an image square pixels, which a sheet has already, and remove its transparent padding."""
+    """Give an image square pixels, which a sheet has already, and remove its gaps and transparent padding."""
     info = search.scan.info
     height, width = image.shape[:2]
     if info.sample_aspect != 1 and abs(width / height * info.height / info.width - 1) < _ASPECT_TOLERANCE:
-        return resize_image(image, display_size(height, width, info.sample_aspect))
+        return resize_image(fill_gaps(image), display_size(height, width, info.sample_aspect))
     if image.shape[2] == 3 or abs(width / height / search.aspect - 1) < _ASPECT_TOLERANCE:
-        return image
+        return fill_gaps(image)
     left, top, across, down = cv.boundingRect((image[..., 3] >= OPAQUE).view(np.uint8))
     content = image[top : top + down, left : left + across]
-    if (
-        content.size
-        and content[..., 3].min() >= OPAQUE
-        and abs(across / down / search.aspect - 1) < _ASPECT_TOLERANCE
-    ):
-        return np.ascontiguousarray(content[..., :3])
+    is_padded = content.size and abs(across / down / search.aspect - 1) < _ASPECT_TOLERANCE
+    if (filled := fill_gaps(content if is_padded else image)).shape[2] == 3:
+        return filled
     raise DataError(
         f"{origin.path} ({width}x{height}) has another aspect ratio than {search.source} "
         f"({info.width}x{info.height}): export the transparent layer at the size of the canvas"
@@ -169,8 +166,7 @@ def _flatten_sheet(image: Bitmap) -> Bitmap:
     is_clear = image[..., 3] < OPAQUE
     _, labels, stats, _ = cv.connectedComponentsWithStats(is_clear.view(np.uint8))
     holes = is_clear & (stats[:, cv2.CC_STAT_AREA] < _MAX_HOLE * labels.size)[labels]
-    over_white = image[..., :3] + (255 - image[..., 3:])
-    return np.asarray(cv.inpaint(over_white, holes.view(np.uint8), 3, cv2.INPAINT_TELEA))
+    return flatten(image, holes)
 
 
 def _bind(origin: PaintedImage, time: Fraction, image: Bitmap, search: FrameSearch) -> KeyframeMatch:

@@ -2,6 +2,7 @@
 
 import json
 from fractions import Fraction
+from pathlib import Path
 
 import av
 import cv2
@@ -12,6 +13,8 @@ from PIL import Image
 
 from scenivid import StylizeSettings
 from scenivid.cli import main
+from scenivid.keyframes.files import PaintedImage, read_keyframe
+from scenivid.keyframes.paintings import find_paintings
 from scenivid.keyframes.scan import scan_video
 from scenivid.keyframes.search import FrameSearch
 
@@ -121,3 +124,40 @@ def test_a_layer_that_matches_no_thumbnail_is_searched_for_around_the_best_one(t
     search = FrameSearch(tmp_path / "frames", scan, StylizeSettings())
     begin, end = search._find_range([score - 0.1, score, score - 0.1], 1, Fraction(1))
     assert begin <= scan.thumbnails[1].time <= end
+
+
+def save_with_gap(gap, alpha, padding=0):
+    image = np.dstack([inked(FRAMES[0]), np.full((120, 160), 255, np.uint8)])
+    image[..., 3][gap] = alpha
+    Image.fromarray(np.pad(image, ((padding, padding), (0, 0), (0, 0)))).save("key.png")
+    return Path("key.png")
+
+
+FRINGE = np.pad(np.zeros((116, 156), bool), 2, constant_values=True)
+
+
+@pytest.mark.parametrize(
+    ("gap", "alpha", "padding"),
+    [
+        (np.s_[:, -1], 128, 0),
+        (np.s_[:2], 0, 0),
+        (FRINGE, 0, 0),
+        (np.s_[:, 30], 200, 0),
+        (np.s_[5::31, 5::37], 0, 0),
+        (np.s_[:, 30], 128, 20),
+    ],
+)
+def test_a_clear_edge_seam_or_speck_makes_no_layer(gap, alpha, padding):
+    key = PaintedImage(save_with_gap(gap, alpha, padding), Fraction(0))
+    search = FrameSearch(Path("in"), scan_video(Path("in"), StylizeSettings()), StylizeSettings())
+    (painting,) = find_paintings([key], search)
+    assert painting.image.shape == (120, 160, 3)
+    assert cv2.absdiff(painting.image, inked(FRAMES[0])).mean() < 2
+    assert padding or np.array_equal(read_keyframe(key.path), painting.image)
+
+
+@pytest.mark.parametrize(
+    ("gap", "alpha"), [(np.s_[50:62, 70:82], 0), (np.s_[:12], 0), (np.s_[::3], 0), (np.s_[:], 200)]
+)
+def test_a_hole_hatching_or_translucent_paint_makes_a_layer(gap, alpha):
+    assert read_keyframe(save_with_gap(gap, alpha)).shape[2] == 4
