@@ -36,7 +36,11 @@ _PICTURE_SIDE = 13
 """Of the smallest picture, in pixels."""
 
 _BAR_SIDE = 720
-"""Bars are examined at every n-th pixel, which leaves the frame's shorter side at least this long."""
+"""Bars are examined at every n-th pixel, which leaves the frame's shorter side at least this long.
+A small picture shows its shading only at the full size, so they are examined at that too."""
+_RIM_RADII = (3, 12)
+_COMPLETE = 0.75
+"""There, an edge also passes if this share of the range within the larger radius lies within the smaller."""
 _GLANCE = 4
 """Every n-th of those pixels shows where a bar isn't empty."""
 _BAR_NOISE = 6
@@ -127,18 +131,27 @@ def search_overlays(
 
 def _may_pass(luma: LumaSampler, rows: range, columns: range, border: Any) -> bool:
     """Whether a bar is empty or shows only lettering. `border` is the index of its outermost line."""
-    step = max(min(luma.size) // _BAR_SIDE, 1)
-    rows, columns = rows[::step], columns[::step]
     if min(len(rows), len(columns)) < _PICTURE_SIDE:
         return True
-    glance = _read(luma, rows[::_GLANCE], columns[::_GLANCE])
+    step = max(min(luma.size) // _BAR_SIDE, 1)
+    stride = _GLANCE * step
+    glance = _read(luma, rows[::stride], columns[::stride])
     level = float(np.median(glance[border]))
     marked = cv.absdiff(glance, level) > _BAR_NOISE
     if not marked.any():
         return True
-    down, across = (slice(_GLANCE * one.start, _GLANCE * one.stop) for one in find_window(marked, 2))
+    down, across = (slice(stride * one.start, stride * one.stop) for one in find_window(marked, 2))
     part = _read(luma, rows[down], columns[across])
-    return not _find_pictures(part, cv.absdiff(part, level) > _BAR_NOISE, _MOST_SHADED).any()
+    counts = cv.absdiff(part, level) > _BAR_NOISE
+    if _find_pictures(part[::step, ::step], counts[::step, ::step], _MOST_SHADED).any():
+        return False
+    return step == 1 or not _find_pictures(part, counts & ~_find_rims(part), _MOST_SHADED).any()
+
+
+def _find_rims(luma: Grey) -> NDArray[np.bool_]:
+    """The soft edges of enlarged letters."""
+    near, far = (cv.morphologyEx(luma, cv2.MORPH_GRADIENT, square_kernel(one)) for one in _RIM_RADII)
+    return np.asarray(near >= cv.convertScaleAbs(far, alpha=_COMPLETE))
 
 
 def _read(luma: LumaSampler, rows: range, columns: range) -> Grey:
