@@ -12,6 +12,7 @@ from overlay_stubs import stub_network
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
+from scenivid.imaging.letterbox import Bars, LumaSampler
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import MOUTH
@@ -20,10 +21,13 @@ from scenivid.perception.person import HeadPlace, Person
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.bars import Letterboxed, restore_bars
+from scenivid.stages.copy_guard import limit_bars
 from scenivid.stages.frame import Frame
 from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.overlays.copying import copy_overlays
 from scenivid.stages.overlays.late import KeepLateCaptions
 from scenivid.stages.overlays.stage import FindOverlays, KeepCaptions
+from scenivid.stages.overlays.tracking import Overlays
 from scenivid.stages.shots import ShotTracker
 
 SIDE = 160
@@ -190,6 +194,34 @@ def test_bars_with_captions_are_copied(seed):
     assert np.array_equal(result[:90], image[:90]) and np.array_equal(result[310:], image[310:])
 
 
+def passes_in_a_bar(content, height, corner, is_upright=True):
+    """Whether a black bar with this content is copied, in a frame of this height."""
+    luma, (y, x) = np.zeros((height, height + 2), np.uint8), corner
+    luma[y : y + content.shape[0], x : x + content.shape[1]] = compress(np.pad(content, 8))[8:-8, 8:-8, 0]
+    luma = luma if is_upright else luma.T
+    sampler = LumaSampler(luma.shape, lambda rows, columns: np.ascontiguousarray(luma[rows, columns]))
+    return bool(limit_bars(Bars(top=280) if is_upright else Bars(left=280), sampler))
+
+
+@pytest.mark.parametrize("height", [1080, 1440, 2160, 4320])
+@pytest.mark.parametrize("side", [40, 48, 64, 96, 200])
+def test_a_small_picture_in_a_bar_is_noticed_at_any_resolution(height, side):
+    rng = np.random.default_rng(side)
+    for number in range(6):
+        face, shape = draw_inset(rng, side)
+        corner = rng.integers(0, 280 - side), rng.integers(0, height - side)
+        assert not passes_in_a_bar(face[..., 1] * shape, height, corner, number % 2)
+
+
+@pytest.mark.parametrize("height", [1440, 2160])
+@pytest.mark.parametrize("enlargement", [1, 2])
+@pytest.mark.parametrize("scale", [1.5, 3])
+def test_a_bar_with_a_caption_is_copied_at_a_high_resolution(height, enlargement, scale):
+    text, size = np.zeros((160 // enlargement, 800 // enlargement), np.uint8), scale / enlargement
+    cv2.putText(text, "Go on now", (10, len(text) * 3 // 4), 0, size, 255, round(2 * size), cv2.LINE_AA)
+    assert passes_in_a_bar(cv2.resize(text, (800, 160), interpolation=cv2.INTER_CUBIC), height, (60, 300))
+
+
 @pytest.mark.parametrize("colour", [BLACK, BLUE, TAN])
 def test_a_picture_that_appears_in_a_margin_of_any_colour_is_noticed_at_once(colour):
     def parser(rgb):
@@ -278,6 +310,68 @@ def test_an_opaque_overlay_stays_in_front_of_a_face(exposure, kind, colour):
     shape = draw_shape(kind, 80, 100)
     (result,) = render([overlay(portrait(0, exposure), shape, colour)], [np.float32(shape)])
     assert (np.abs(np.int16(result) - colour).max(2)[shape] > 24).mean() < 0.03
+
+
+def letter(image, word, y, fill, outline=None, thickness=2):
+    """The compressed image with a centred word, and where that is opaque."""
+    image, shape = image.copy(), np.zeros((SIDE, SIDE), np.uint8)
+    corner = 80 - cv2.getTextSize(word, 0, 0.8, thickness)[0][0] // 2, y
+    cv2.putText(shape, word, corner, 0, 0.8, 255, thickness, cv2.LINE_AA)
+    layers = [(cv2.dilate(shape, np.ones((5, 5))), outline)] * bool(outline) + [(shape, fill)]
+    for layer, colour in layers:
+        image = overlay(image, layer / 255, colour)
+    return compress(image), layers[0][0] > 250
+
+
+def render_word(image, shape):
+    """Return the result, and where it differs from the image."""
+    (result,) = render([image], [np.float32(cv2.dilate(np.uint8(shape), np.ones((3, 3))))])
+    return result, cv2.absdiff(result, image).max(2) > 60
+
+
+@pytest.mark.parametrize(("index", "exposure"), [(0, 0.85), (1, 0.6), (0, 0.4)])
+@pytest.mark.parametrize("y", [105, 135, 152], ids=["cheeks", "chin", "neck"])
+@pytest.mark.parametrize(
+    "style", [(WHITE, BLACK), (YELLOW,), ((250, 215, 185),), (TAN, (60, 35, 20)), (RED, WHITE)], ids=str
+)
+def test_letters_of_any_colour_stay_and_the_face_between_them_is_drawn(index, exposure, y, style):
+    face = portrait(index, exposure)
+    image, shape = letter(face, "hold", y, *style)
+    result, is_lost = render_word(image, shape)
+    _, fill = letter(face, "hold", y, style[0])
+    assert is_lost[fill].mean() < 0.1
+    between = FACE & (cv2.dilate(np.uint8(shape), np.ones((5, 5))) == 0)
+    assert (result[between] == DRAWN[0, 0]).all(1).mean() > 0.99
+
+
+@pytest.mark.parametrize("word", ["I", "it", "all"])
+def test_a_short_word_on_a_neck_stays_although_the_teeth_and_pupils_have_its_colours(word):
+    face = portrait(0, 0.7)
+    face[108:111, 72:88], face[72:76, 60:64] = WHITE, BLACK
+    image, shape = letter(face, word, 155, WHITE, BLACK)
+    assert render_word(image, shape)[1][shape].mean() < 0.1
+
+
+def test_a_word_on_a_face_that_may_have_been_filmed_stays_with_the_colour_grade():
+    def darken(canvas):
+        canvas.luma[:] *= 0.8
+
+    image, shape = letter(portrait(0, 0.6), "hold", 135, WHITE, BLACK)
+    opacity = 255 * cv2.dilate(np.uint8(shape), np.ones((5, 5)))
+    faces = [one.place for one in cast_at(CENTRE).people.persons]
+    for certain, white in (opacity, 250), (0 * opacity, 200):
+        overlays = Overlays(opacity, opacity, certain)
+        result = copy_overlays(as_clip(image), as_clip(DRAWN), overlays, faces, darken).array[0]
+        assert np.median(result[0][image.min(2) > 235]) == pytest.approx(white, abs=10)
+
+
+@pytest.mark.parametrize("exposure", EXPOSURES)
+@pytest.mark.parametrize("index", [0, 1])
+def test_features_that_are_taken_for_letters_are_not_redrawn(index, exposure):
+    luma = np.float32(portrait(index)).mean(2)
+    details = FACE & (abs(luma - cv2.GaussianBlur(luma, (0, 0), 5)) > 15)
+    (result,) = render([portrait(index, exposure)], [np.float32(details)])
+    assert (result[FACE] == DRAWN[0, 0]).all(1).mean() > 0.995
 
 
 def test_an_emoji_that_hides_the_face_stays():

@@ -40,6 +40,7 @@ _BEARD_SIGMA = 0.11  # a blur that joins its patches
 _BEARD_LIKENESS = (0.2, 0.95)  # a pixel's difference from the skin, divided by that of the beard
 _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
+_CAPTION_RIM = 0.14  # how far around a caption no skin is recognized
 
 _REACH = (1.8, 2.3)  # radii of the ellipse around a face in which there is paint
 _BEARD_REACH = (2.2, 2.3)  # the same for a beard, which fades into the style's before the grid ends
@@ -248,7 +249,7 @@ def _classify(
     interior = ramp(cv.erode(visible, border), *_LIKELY)
     interior *= reduce(np.maximum, [plausible * ramp(facial, *_LIKELY), zones.replaced, whiskers])
     bare *= reduce(np.maximum, [plausible, in_gamut, ramp(head.brightness, *_HUELESS)])
-    bare = np.minimum(bare + whiskers, 1)
+    bare = _continue_behind_captions(head, np.minimum(bare + whiskers, 1))
     bare = cv.erode(bare, square_kernel(BORDER * grid.unit / 2))
     light = nearby[..., 0]
     lit = sure * in_gamut * facial * ramp(abs(head.brightness - light), *_PLAIN)
@@ -286,6 +287,16 @@ def _classify(
         jaw=jaw,
         mouth=labels[Label.MOUTH].copy(),
     )
+
+
+def _continue_behind_captions(head: Head, bare: Array) -> Array:
+    """A caption that is kept lies in front of the drawing, so it cuts no hole into the jaw and its shadow."""
+    if not (captions := head.find_overlays(head.view)).any():
+        return bare
+    covered = cv.dilate(captions.view(np.uint8), square_kernel(_CAPTION_RIM * head.grid.unit)) > 0
+    covered |= head.thin_objects > 0
+    behind = masked_mean(bare, (~covered).astype(np.float32), _NEAR * head.grid.unit)
+    return np.where(covered, np.maximum(bare, behind), bare)
 
 
 def _ease_light(before: SkinMatte, seen: SkinMatte) -> SkinMatte:

@@ -1,7 +1,7 @@
 """Puts a frame's overlays in front of its result. This is the only place that copies them from the source.
 
-Inside a face that is drawn, nothing is copied, whatever the matte says. `inks` redraws the opaque strokes
-that the frame has there.
+Inside a face that is drawn, nothing is copied, whatever the matte says. `letters` redraws the lettering
+and the other opaque strokes that the frame has there.
 
 Elsewhere, the matte is wider than the strokes, so it also covers the lines that a style draws around them.
 That rim gets the colour of the drawn background. Differences of colour are summed over luma, Cb and Cr.
@@ -24,7 +24,8 @@ from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.formats import convert_layout
 from scenivid.stages.overlays.faces import map_features, map_protection
-from scenivid.stages.overlays.inks import FaceRegion, find_strokes
+from scenivid.stages.overlays.inks import FaceRegion
+from scenivid.stages.overlays.letters import redraw_overlays
 from scenivid.stages.overlays.tracking import Overlays
 from scenivid.video.yuv import rgb_to_stored
 
@@ -69,8 +70,11 @@ def copy_overlays(
     """
     canvas, filmed = Canvas.of(result), read_like(source, result)
     if (protected := map_protection(faces, overlays)) is not None:
-        ungraded = overlays.opacity if grade is None else overlays.certain
-        _redraw_strokes(canvas, filmed, ungraded, protected, faces)
+        shown = filmed
+        if grade is not None:
+            grade(shown := filmed.copy())
+            shown.mix(filmed, overlays.certain / np.float32(255))
+        _redraw_strokes(canvas, shown, overlays.opacity, protected, faces)
     for band in RowBand.around_each(overlays.opacity, canvas.size[0]):
         _copy_band(band, canvas, filmed, overlays, protected, grade)
     return canvas.as_clip(result)
@@ -156,7 +160,7 @@ def _redraw_strokes(
     planes = opacity, on_faces, map_features(faces, opacity.shape)
     matte, share, features = (cv.resize(plane, canvas.size[::-1])[rows, columns] for plane in planes)
     reach = round(_EDGE_REACH * max(canvas.size[0] / len(opacity), 1))
-    strokes = find_strokes(FaceRegion(255 * filmed.read(box), matte > 0, features > 0, reach))
+    strokes = redraw_overlays(FaceRegion(255 * filmed.read(box), matte > 0, features > 0, reach))
     canvas.over(box, strokes.rgb / np.float32(255), strokes.opacity * share / np.float32(255))
 
 

@@ -31,8 +31,8 @@ _BIN = 16
 """The side of the cells in which colours are counted."""
 _LEAST_AREA = 2.0
 """Of an ink, in squares of an edge's reach."""
-_CHROMA_WEIGHT = 0.7
-"""In a difference of colours. Video stores the chroma of thin strokes less exactly than their luma."""
+TO_COLOURS = conversions(RGB_MATRIX)[0] * np.array([[1], [0.7], [0.7]])
+"""From RGB to luma and chroma. Chroma counts less, since video stores that of thin strokes less exactly."""
 _TOLERANCE = 14
 _VIVID_TOLERANCE = 22
 _BLACK_TOLERANCE = 7
@@ -157,17 +157,17 @@ def find_strokes(region: FaceRegion) -> Strokes:
 def _find_stickers(region: FaceRegion) -> Iterator[_Patch]:
     red, green, blue = cv.split(region.rgb)
     is_vivid = cv.max(cv.max(red, green), blue) - cv.min(cv.min(red, green), blue) > _VIVID
-    bodies = _shrink(is_vivid & region.matte, 2 * region.reach)
+    bodies = shrink(is_vivid & region.matte, 2 * region.reach)
     count, labels = cv.connectedComponents(bodies.view(np.uint8))
     for label in range(1, count):
         window = find_window(labels == label, 4 * region.reach)
         body, rgb = labels[window] == label, region.rgb[window]
         colour = rgb[body].mean(0)
-        pixels = _grow(body, 3 * region.reach) & is_vivid[window]
+        pixels = grow(body, 3 * region.reach) & is_vivid[window]
         if _may_be_skin(colour) or (_is_red(colour) and pixels.sum() < _LIPS * region.features.sum()):
             continue
         fine, coarse = (masked_mean(rgb, body.astype(np.float32), step * region.reach) for step in (1, 3))
-        around = rgb[_grow(pixels, region.reach) & ~pixels]
+        around = rgb[grow(pixels, region.reach) & ~pixels]
         if _is_even(rgb[body] - fine[body]) and _has_own_hue(colour, around):
             yield _Patch(window, pixels, coarse, is_thick=True)
 
@@ -191,9 +191,9 @@ def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
     reach, has_ink = region.reach, ink.pixels & region.matte
     count, labels, boxes, _ = cv.connectedComponentsWithStats(has_ink.view(np.uint8))
     is_sharp = cv.dilate(ink.differences, square_kernel(reach)) > ink.tolerance + _STEP
-    border = has_ink & ~_shrink(has_ink, 1)
+    border = has_ink & ~shrink(has_ink, 1)
     sharp, whole = (np.bincount(labels[mask], minlength=count) for mask in (border & is_sharp, border))
-    interior = _shrink(has_ink, reach)
+    interior = shrink(has_ink, reach)
     patches = []
     for label in np.flatnonzero(sharp > _SHARP * whole):
         left, top, width, height, area = boxes[label]
@@ -212,9 +212,11 @@ def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
 def _confirm(region: FaceRegion, ink: _Ink, patches: list[_Patch]) -> list[_Patch]:
     """The patches of an ink, unless they may be parts of the face."""
     found = _map_patches(patches, region)
-    similar = region.features & (ink.differences < _SIMILAR * ink.tolerance) & ~_grow(found, region.reach)
+    similar = region.features & (ink.differences < _SIMILAR * ink.tolerance) & ~grow(found, region.reach)
     if similar.sum() > _MOST_SIMILAR * np.sum(found & region.features):
-        return []
+        patches = [one for one in patches if not one.count(region.features)]
+        found = _map_patches(patches, region)
+        region = replace(region, matte=region.matte & ~region.features)
     if _is_unnatural(ink.rgb) or not patches:
         return patches
     # A band of a steep gradient has sharp edges too, but its colours don't gather at the ink.
@@ -222,8 +224,8 @@ def _confirm(region: FaceRegion, ink: _Ink, patches: list[_Patch]) -> list[_Patc
     if _may_be_skin(ink.rgb) or not is_pure or np.mean(~region.features[found]) < _CONFIRMING:
         return []
     # A letter that touches a shadow of its colour doesn't end sharply.
-    others = ink.pixels & region.matte & ~found & _grow(found, _LETTER_WIDTH * region.reach)
-    others = _grow(_shrink(others, 1), 1)
+    others = ink.pixels & region.matte & ~found & grow(found, _LETTER_WIDTH * region.reach)
+    others = grow(shrink(others, 1), 1)
     return [*patches, _Patch(np.s_[:, :], others, ink.rgb)]
 
 
@@ -232,28 +234,28 @@ def _find_outline(region: FaceRegion, ink: _Ink, letters: Mask) -> list[_Patch]:
     if ink.rgb.max() > _TOLERANCE + _STEP or not letters.any():
         return []
     is_dark = ink.differences < _TOLERANCE + _STEP
-    near, far = (_measure_surroundings(is_dark, letters, step * region.reach) for step in (1, 3))
+    near, far = (measure_surroundings(is_dark, letters, step * region.reach) for step in (1, 3))
     if near < _SOLID or far > _SOLID:
         return []
-    pixels = (ink.differences < _TOLERANCE) & region.matte & _grow(letters, 2 * region.reach)
+    pixels = (ink.differences < _TOLERANCE) & region.matte & grow(letters, 2 * region.reach)
     return [_Patch(np.s_[:, :], pixels, ink.rgb)]
 
 
-def _measure_surroundings(mask: Mask, letters: Mask, distance: int) -> float:
+def measure_surroundings(mask: Mask, letters: Mask, distance: int) -> float:
     """The share of a mask at a distance from some letters."""
-    ring = _grow(letters, distance) & ~_grow(letters, distance - 1)
+    ring = grow(letters, distance) & ~grow(letters, distance - 1)
     return float(np.sum(ring & mask) / max(ring.sum(), 1))
 
 
 def _fill_dark(region: FaceRegion, holes: Mask) -> Iterator[_Patch]:
     """Give one colour to each hole of a sticker that is mostly dark."""
-    count, labels = cv.connectedComponents(_shrink(holes, 1).view(np.uint8))
+    count, labels = cv.connectedComponents(shrink(holes, 1).view(np.uint8))
     for label in range(1, count):
         window = find_window(labels == label, 2 * region.reach)
         pixels = labels[window] == label
         colour = np.median(region.rgb[window][pixels], 0)
         if colour.max() < _DARK:
-            yield _Patch(window, _grow(pixels, 1), colour)
+            yield _Patch(window, grow(pixels, 1), colour)
 
 
 def _map_hulls(patches: list[_Patch], region: FaceRegion) -> Mask:
@@ -281,7 +283,7 @@ def _paint(patches: list[_Patch], region: FaceRegion) -> Strokes:
     for one in patches:
         differences = _measure_size(region.rgb[one.window] - one.rgb)
         contrast = np.maximum(cv.dilate(differences, square_kernel(region.reach)), _TOLERANCE + _STEP)
-        around = _grow(one.pixels, region.reach) & is_edge[one.window]
+        around = grow(one.pixels, region.reach) & is_edge[one.window]
         share = one.pixels + around * (1 - differences / contrast)
         sums[one.window] += share[..., None] * one.rgb
         opacity[one.window] += share
@@ -313,19 +315,18 @@ def _has_own_hue(colour: Plane, around: Plane) -> bool:
 
 def _is_even(deviations: Plane) -> bool:
     share, limit = _EVEN
-    return bool(np.quantile(np.abs(deviations @ conversions(RGB_MATRIX)[0][0]), share) < limit)
+    return bool(np.quantile(np.abs(deviations @ TO_COLOURS[0]), share) < limit)
 
 
 def _measure_size(differences: NDArray[Any]) -> Plane:
     """The size of differences in RGB, [..., 3]."""
-    weighted = conversions(RGB_MATRIX)[0] * np.array([[1], [_CHROMA_WEIGHT], [_CHROMA_WEIGHT]])
-    luma, blue, red = cv.split(np.abs(cv.transform(differences.reshape(1, -1, 3), weighted)))
+    luma, blue, red = cv.split(np.abs(cv.transform(differences.reshape(1, -1, 3), TO_COLOURS)))
     return np.asarray(np.maximum(luma, np.maximum(blue, red))).reshape(differences.shape[:-1])
 
 
-def _grow(mask: Mask, radius: int) -> Mask:
+def grow(mask: Mask, radius: int) -> Mask:
     return np.asarray(cv.dilate(mask.view(np.uint8), square_kernel(radius)) > 0)
 
 
-def _shrink(mask: Mask, radius: int) -> Mask:
-    return ~_grow(~mask, radius)
+def shrink(mask: Mask, radius: int) -> Mask:
+    return ~grow(~mask, radius)
