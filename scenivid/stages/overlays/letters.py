@@ -18,7 +18,7 @@ from itertools import combinations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import masked_mean, square_kernel
+from scenivid.imaging.filters import fill_outlines, masked_mean, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import find_window
@@ -54,10 +54,14 @@ _SAMPLES = 128
 _CRISP = (0.8, 0.1)
 """A share of the letters' border, and how far the colour behind it may miss the ink, divided by the edge's
 step. Compressed captions reach 0.08. In photographed faces, the median is 0.19."""
+_LEAST_CRISP = 0.25
+"""The same share for each single letter of a word that passes."""
 _MOST_EXCESS = 0.15
 """Of the luma beyond the ink's, divided by that step. The ringing of compressed captions reaches 0.08."""
-_UNEVEN = 0.4
-"""The relative standard deviation of the strokes' width. Letters have 0.15 to 0.3, and faces about 0.5."""
+_UNJOINED = 0.92
+"""The narrowest share of the strokes. The rest may have joined a shadow or a collar of their colour."""
+_UNEVEN = 0.36
+"""The relative standard deviation of the strokes' width. Most letters have 0.15 to 0.3."""
 _STEMS = 3
 """The mean number of strokes in a row of a word. An eye, a brow or a mouth has one or two."""
 _ON_FEATURES = 0.2
@@ -66,8 +70,10 @@ _ON_FEATURES = 0.2
 _SURROUNDS = 0.5
 """The share of the letters' surroundings that an outline or a box fills."""
 _OUTLINE = 3
-_WITHIN_OUTLINE = 0.9
-"""The widest outline, and the share of its matte that lies within that width. A box or a picture has less."""
+_PADDING = 10
+"""The width of the widest outline, and how far a box reaches beyond its letters."""
+_FILLS = 0.75
+"""The share of their matte that letters fill with their outline or box. Within a picture, they fill less."""
 _MIXED = (0.15, 0.85)
 """The share of an ink over which a pixel on an edge becomes opaque. Less is the texture of the skin."""
 
@@ -126,12 +132,30 @@ def _find_letters(line: FaceRegion, is_bare: Mask) -> Strokes | None:
             others.append((ink, pixels))
     if not drawn:
         return None
-    near, boxes = grow(letters, _OUTLINE * line.reach), []
+    return _draw_letters(line, colours, skin, drawn, letters, others)
+
+
+def _draw_letters(
+    line: FaceRegion,
+    colours: Plane,
+    skin: Plane,
+    inks: list[Plane],
+    letters: Mask,
+    others: list[tuple[Plane, Mask]],
+) -> Strokes:
+    """Draw letters with those of the other inks that surround them, as an outline or as a box."""
+    limit, backgrounds, inks = grow(letters, _OUTLINE * line.reach), [skin], [*inks]
     for ink, pixels in others:
-        if measure_surroundings(pixels, letters, line.reach) > _SURROUNDS:
-            (drawn if near[line.matte].mean() > _WITHIN_OUTLINE else boxes).append(ink)
-    strokes = _unmix(colours, [skin, *boxes], drawn, line.reach)
-    return replace(strokes, opacity=strokes.opacity * (near & line.matte))
+        if measure_surroundings(pixels, letters, line.reach) < _SURROUNDS:
+            continue
+        solid = fill_outlines(pixels.view(np.uint8)) > 0
+        if (pixels | grow(letters, line.reach))[shrink(line.matte, line.reach) | letters].mean() > _FILLS:
+            inside = shrink(solid, line.reach)  # no skin shows here, so a translucent box becomes opaque
+            colours = np.where((inside & ~grow(letters, line.reach))[..., None], ink, colours)
+            limit |= grow(solid, line.reach) & grow(letters, _PADDING * line.reach)
+        (inks if limit[line.matte].mean() > _FILLS else backgrounds).append(ink)
+    strokes = _unmix(colours, backgrounds, inks, line.reach)
+    return replace(strokes, opacity=strokes.opacity * (limit & line.matte))
 
 
 def _find_inks(line: FaceRegion, colours: Plane, skin: Plane, rises: Plane, falls: Plane) -> list[Plane]:
@@ -169,13 +193,14 @@ def _select_letters(line: FaceRegion, pixels: Mask, differences: Plane, excess: 
         return None
     depths = cv.distanceTransform(pixels.view(np.uint8), cv2.DIST_L2, 3)
     widths = depths[pixels & (depths >= cv.dilate(depths, square_kernel(1)))]
+    widths = widths[widths <= np.quantile(widths, _UNJOINED)]
     stems = np.average((pixels[:, 1:] & ~pixels[:, :-1]).sum(1), weights=pixels.sum(1))
     is_word = stems >= _STEMS or line.features[pixels].mean() < _ON_FEATURES
     if not is_word or widths.std() > _UNEVEN * widths.mean():
         return None
     count, labels = cv.connectedComponents(pixels.view(np.uint8))
     crisp, soft = (np.bincount(labels[border][one], minlength=count) for one in (is_crisp, ~is_crisp))
-    return np.asarray((crisp > soft)[labels])
+    return np.asarray((crisp > _LEAST_CRISP * (crisp + soft))[labels])
 
 
 def _unmix(colours: Plane, backgrounds: list[Plane], inks: list[Plane], reach: int) -> Strokes:
