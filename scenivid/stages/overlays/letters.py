@@ -60,7 +60,7 @@ _MOST_EXCESS = 0.15
 """Of the luma beyond the ink's, divided by that step. The ringing of compressed captions reaches 0.08."""
 _UNJOINED = 0.92
 """The narrowest share of the strokes. The rest may have joined a shadow or a collar of their colour."""
-_UNEVEN = 0.36
+_UNEVEN = 0.32
 """The relative standard deviation of the strokes' width. Most letters have 0.15 to 0.3."""
 _STEMS = 3
 """The mean number of strokes in a row of a word. An eye, a brow or a mouth has one or two."""
