@@ -294,7 +294,6 @@ def _continue_behind_captions(head: Head, bare: Array) -> Array:
     if not (captions := head.find_overlays(head.view)).any():
         return bare
     covered = cv.dilate(captions.view(np.uint8), square_kernel(_CAPTION_RIM * head.grid.unit)) > 0
-    covered |= head.thin_objects > 0
     behind = masked_mean(bare, (~covered).astype(np.float32), _NEAR * head.grid.unit)
     return np.where(covered, np.maximum(bare, behind), bare)
 

@@ -73,7 +73,7 @@ def copy_overlays(
         shown = filmed
         if grade is not None:
             grade(shown := filmed.copy())
-            shown.mix(filmed, overlays.certain / np.float32(255))
+            shown.mix(filmed, np.divide(overlays.certain, 255, dtype=np.float32))
         _redraw_strokes(canvas, shown, overlays.opacity, protected, faces)
     for band in RowBand.around_each(overlays.opacity, canvas.size[0]):
         _copy_band(band, canvas, filmed, overlays, protected, grade)
