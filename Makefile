@@ -9,7 +9,7 @@ NODE_MODULES := web/node_modules/.package-lock.json
 PIP := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 INSTALL := $(PIP) --editable
 
-.PHONY: demo check test test-slow test-all test-front-ends quick references slow-marks lint type docs front-end web gpu clean
+.PHONY: demo check test test-slow test-all test-front-ends test-windows quick references slow-marks lint type docs front-end web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -39,6 +39,10 @@ test-all: $(READY)
 # Runs the browser tests of the front ends that have changed, and records their pass, so that CI needn't repeat them.
 test-front-ends: $(READY)
 	PYTHONDONTWRITEBYTECODE= $(BIN)/python tests/front_ends.py
+
+# The tests of the base installation, with Windows' Python under Wine. The GitHub workflow runs the same on Windows.
+test-windows:
+	.ci/wine -m pytest $(TESTS) --tier end-to-end --tier quick
 
 # Renders the reference videos again, after an intended change of the picture.
 references: $(READY)

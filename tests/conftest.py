@@ -24,7 +24,7 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # the tests start Python hundre
 import cv2
 from shared_networks import share_networks
 from small_runs import make_clip, random_style
-from tiers import names_tests, selected_tiers
+from tiers import HAS_TORCH, names_tests, selected_tiers
 from warm_up import KERNELS, warm_up
 
 from scenivid.machine import cores
@@ -49,7 +49,7 @@ def pytest_configure(config: pytest.Config) -> None:
         return
     if not (names_tests(config) or hasattr(config, "workerinput") or config.option.collectonly):
         warm_up()
-    if not config.getoption("numprocesses", None):
+    if HAS_TORCH and not config.getoption("numprocesses", None):
         import_module("torch")  # so that `_isolate` seeds it for the first test too
 
 

@@ -1,6 +1,6 @@
 """The pytest plugin that selects tiers of the tests. Each test is in exactly one.
 
-end-to-end   tests/end_to_end, whatever it costs
+end-to-end   tests/end_to_end, whatever it costs; without PyTorch installed, only the tests that need none
 slow         marked `slow`, or listed in slow_tests.txt
 torch        marked `torch`, or in a file that imports torch at its top
 quick        all others; `import torch` fails in them, as in the base installation
@@ -16,6 +16,7 @@ import sys
 from functools import cache
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
 
@@ -23,6 +24,7 @@ import pytest
 from durations import END_TO_END, ROOT, function_id, read_slow_tests
 
 TIERS = "end-to-end", "quick", "torch", "slow"
+HAS_TORCH = find_spec("torch") is not None
 _TORCH_FILE = re.compile(r"^((import|from) torch|pytestmark = .*mark\.torch)", re.MULTILINE)
 
 
@@ -80,10 +82,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def possible_tiers(file: Path) -> set[str]:
     """The tiers that may have tests in a file. It is only read, because importing it may need PyTorch."""
     name = file.relative_to(ROOT).as_posix()
-    if name.startswith(END_TO_END):
-        return {"end-to-end"}
+    default = "end-to-end" if name.startswith(END_TO_END) else "quick"
+    if default == "end-to-end" and HAS_TORCH:
+        return {default}
     text = file.read_text("utf-8")
-    tiers = {"torch" if _TORCH_FILE.search(text) else "quick", *re.findall(r"mark\.(torch|slow)\b", text)}
+    tiers = {"torch" if _TORCH_FILE.search(text) else default, *re.findall(r"mark\.(torch|slow)\b", text)}
     is_listed = any(test.startswith(name) for test in read_slow_tests())
     return tiers | {"slow"} if is_listed else tiers
 
@@ -91,7 +94,7 @@ def possible_tiers(file: Path) -> set[str]:
 def _tier_of(item: pytest.Item) -> str:
     tiers = possible_tiers(item.path)
     if "end-to-end" in tiers:
-        return "end-to-end"
+        return "torch" if "torch" in tiers and item.get_closest_marker("torch") else "end-to-end"
     if item.get_closest_marker("slow"):
         return "slow"
     return "torch" if item.get_closest_marker("torch") or "quick" not in tiers else "quick"

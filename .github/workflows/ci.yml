@@ -39,6 +39,19 @@ jobs:
       - run: scenivid batch frames/ pictures/ --as pictures
       - run: scenivid compare examples/clip.mp4 out.mp4 beside.mp4
 
+  # What `make test-windows` runs under Wine.
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 60
+    steps:
+      - run: git config --global core.autocrlf false # some tests compare files byte for byte
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - run: python -m pip install --constraint constraints.txt --editable ".[test]"
+      - run: python -m pytest --tier end-to-end --tier quick
+
   docker:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -1,11 +1,12 @@
 """A base installation with the required face models, and a process in it that runs the jobs of all tests."""
 
 import json
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
-from base_installation import create_base_installation
+from base_installation import create_base_installation, find_program
 from footage import write_inputs
 
 from scenivid.weights.wheel import FACES, find_optional
@@ -21,14 +22,14 @@ def base_environment(tmp_path_factory):
     if FACES.is_cached:
         models.mkdir(parents=True)
         for name in (Path(file).name for file in (*FACES.files, *find_optional(FACES).values())):
-            (models / name).symlink_to(FACES.folder / name)
+            shutil.copy(FACES.folder / name, models)
     return environment
 
 
 @pytest.fixture(scope="session")
 def run_in_base(base_environment):
     """`entry_points.run`, in the base installation."""
-    command = ["python", Path(__file__).with_name("entry_points.py")]
+    command = [find_program("python", base_environment), Path(__file__).with_name("entry_points.py")]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen(command, env=base_environment, text=True, **pipes) as process:
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import httpx2
 import pytest
+from base_installation import find_program
 from combinations import FACTORS, OUTPUTS, Case, pairwise
 from footage import CAPTIONED_INPUTS
 
@@ -43,7 +44,7 @@ PATIENCE_S = 300
 
 @pytest.fixture(scope="module")
 def web_ui(base_environment):
-    command = ["scenivid", "ui", "--port", "0"]
+    command = [find_program("scenivid", base_environment), "ui", "--port", "0"]
     with subprocess.Popen(command, env=base_environment, stderr=subprocess.PIPE, text=True) as server:
         try:
             address = next(found[0] for line in server.stderr if (found := re.search(r"http://\S+/", line)))

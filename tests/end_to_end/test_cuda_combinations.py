@@ -11,6 +11,8 @@ from scenivid.engine import run as engine
 from scenivid.perception import people_parser
 from scenivid.stages import tensor_backend
 
+pytestmark = pytest.mark.torch
+
 CASES = [Case("resume", "hlg", "folder", "anime"), Case("resume", "8-bit", "mp4", "aozora")]
 """What the sweep doesn't have: another style, and stopped runs."""
 OPTIONS = {"device": "auto", "flow": "raft-small", "batch": 2, "encoder": "cpu"}

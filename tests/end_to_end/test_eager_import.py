@@ -3,14 +3,14 @@
 import subprocess
 
 import pytest
+from base_installation import find_program
 
 
 @pytest.mark.parametrize("value", ["1", "true"])
 def test_the_package_starts_and_leaves_the_variable_to_others(value, base_environment):
     code = "import os, scenivid; print(scenivid.StylizeSettings().style, os.environ['EAGER_IMPORT'])"
     environment = base_environment | {"EAGER_IMPORT": value}
-    assert subprocess.check_output(["python", "-c", code], env=environment).split() == [
-        b"anime",
-        value.encode(),
-    ]
-    assert subprocess.check_output(["scenivid", "--version"], env=environment).startswith(b"scenivid")
+    python, scenivid = (find_program(name, environment) for name in ("python", "scenivid"))
+    printed = subprocess.check_output([python, "-c", code], env=environment, text=True)
+    assert printed.split() == ["anime", value]
+    assert subprocess.check_output([scenivid, "--version"], env=environment).startswith(b"scenivid")

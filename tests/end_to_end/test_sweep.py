@@ -11,7 +11,6 @@ from entry_points import run
 from footage import demo_frames, paint, read_frames, write_captioned_inputs
 from PIL import Image
 from shared_networks import remember
-from simulated_cuda import SimulatedCuda
 from sweep import BACKENDS, NEEDS, VALUES, default_steps, derive_values, list_values, plan_runs
 
 from scenivid.machine.lazy import torch
@@ -37,20 +36,21 @@ def short_sources(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def files(sources, tmp_path_factory):
-    """The files that `sweep.VALUES` names. RAFT's large model has random weights, since it is a download."""
-    from torchvision.models.optical_flow import raft_large
-
+    """The files that `sweep.VALUES` names. `torch_networks` writes that of RAFT."""
     folder, source = tmp_path_factory.mktemp("files"), sources["8-bit"]
     (lut := folder / "warm.cube").write_text(_WARM_LUT)
     (shots := folder / "shots.toml").write_text('[[shot]]\nat = "3f"\nexposure = 0.5')
-    torch.manual_seed(0)
-    torch.save(raft_large().state_dict(), raft := folder / "raft.pth")
     Image.fromarray(paint(demo_frames()[0][:100, :200])).resize((256, 128)).save(image := folder / "sky.png")
-    return {"image": image, "mask": source.mask, "lut": lut, "shots": shots, "raft": raft}
+    return {"image": image, "mask": source.mask, "lut": lut, "shots": shots, "raft": folder / "raft.pth"}
 
 
-@pytest.fixture(scope="module", autouse=True)
-def _shorten_networks():
+@pytest.fixture(scope="module")
+def torch_networks(files):
+    """Shortens the networks. RAFT's large model has random weights, since it is a download."""
+    from torchvision.models.optical_flow import raft_large
+
+    torch.manual_seed(0)
+    torch.save(raft_large().state_dict(), files["raft"])
     with pytest.MonkeyPatch.context() as patch:
         scene_model = remember(_LazyScene.__call__, lambda model: torch.cuda.is_available())
         patch.setattr(_LazyScene, "__call__", scene_model)  # each run on CUDA would load and simulate its own
@@ -80,9 +80,16 @@ def test_a_new_option_gets_its_values_from_the_table(default, option, values):
     assert derive_values(default, option) == values
 
 
+def _list_runs():
+    for backend in BACKENDS:
+        for choices in plan_runs(backend):
+            needs_torch = backend != "cpu" or any(choice.needs.torch for choice in choices)
+            yield pytest.param(backend, choices, marks=[pytest.mark.torch] * needs_torch)
+
+
 @pytest.mark.parametrize(
     ("backend", "choices"),
-    [(backend, choices) for backend in BACKENDS for choices in plan_runs(backend)],
+    list(_list_runs()),
     ids=lambda value: value if isinstance(value, str) else " ".join(map(str, value)) or "defaults",
 )
 def test_each_choice_gives_its_frames(backend, choices, files, run_in_base, tmp_path, monkeypatch, request):
@@ -95,10 +102,11 @@ def test_each_choice_gives_its_frames(backend, choices, files, run_in_base, tmp_
     options = {key: _fill_in(value, files) for choice in choices for key, value in choice.options.items()}
     job = entry, source.path, output, BACKENDS[backend] | options
 
-    if backend != "cpu":
-        error, steps = _run_on_cuda(job, monkeypatch)
+    if request.node.get_closest_marker("torch"):
+        request.getfixturevalue("torch_networks")
+        error, steps = run(*job) if backend == "cpu" else _run_on_cuda(job, monkeypatch)
     else:
-        error, steps = run(*job) if any(one.torch for one in needs) else run_in_base(*job)
+        error, steps = run_in_base(*job)
 
     if refusal := _first(one.refusal for one in needs):
         assert refusal in error and "Traceback" not in error and not output.exists()
@@ -117,6 +125,8 @@ def test_each_choice_gives_its_frames(backend, choices, files, run_in_base, tmp_
 
 def _run_on_cuda(job, monkeypatch):
     """Where a run would download RAFT, it gets the built-in model."""
+    from simulated_cuda import SimulatedCuda
+
     from scenivid.motion import raft
 
     cuda = SimulatedCuda(monkeypatch)
