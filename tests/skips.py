@@ -10,7 +10,7 @@ _EXPECTED = [
     "needs the face models|weights are not",  # a model that couldn't be downloaded
     "optional test data",
     "set SCENIVID_|older than this Python",  # tests that run only on request
-    "only Windows has|Windows has no",  # the subject exists on some systems
+    "only Windows has|Windows has no|needs Linux",  # the subject exists on some systems
     "could not import '(ray|diffusers|transformers)'",  # extras that have a job of their own
 ]
 

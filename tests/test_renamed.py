@@ -5,6 +5,7 @@ from dataclasses import asdict, fields
 from importlib import import_module
 
 import numpy as np
+from systems import needs_links
 import pytest
 from safetensors.numpy import save_file
 
@@ -67,6 +68,7 @@ def test_config_toml_refuses_what_no_release_took(tmp_path, text):
         _defaults(tmp_path, text)
 
 
+@needs_links
 def test_a_broken_link_is_not_an_empty_config_toml(tmp_path):
     (tmp_path / "config.toml").symlink_to(tmp_path / "unmounted" / "config.toml")
     with pytest.raises(ConfigError, match="can't be read"):

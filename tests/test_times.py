@@ -13,6 +13,7 @@ from pathlib import Path
 
 import av
 import numpy as np
+from systems import needs_fifos
 import pytest
 from PIL import Image
 
@@ -196,7 +197,7 @@ def test_a_start_does_not_shorten_an_animation_or_a_sequence(clip, tmp_path):
         scenivid.stylize(clip, tmp_path / "late.png", style="none", start=9)
 
 
-@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
+@needs_fifos
 def test_a_pipe_takes_rounded_times(tmp_path):
     content = write_numbered(tmp_path / "29.97.mkv").read_bytes()
     os.mkfifo(pipe := tmp_path / "pipe.mkv")

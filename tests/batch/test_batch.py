@@ -10,6 +10,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from systems import needs_fifos
 import pytest
 from fake_jobs import fake_engine, frames, video
 
@@ -172,6 +173,7 @@ def test_only_a_request_to_stop_ends_a_batch(
     assert not list((tmp_path / "out").rglob("*.lock"))
 
 
+@needs_fifos
 def test_a_pipe_and_a_broken_link_fail_at_once(tmp_path: Path) -> None:
     (tmp_path / "in").mkdir()
     os.mkfifo(tmp_path / "in" / "pipe.mp4")

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from systems import needs_links
 import pytest
 from fake_jobs import frames, video
 
@@ -86,6 +87,7 @@ def test_a_damaged_recording_with_an_unusual_name_fails_rather_than_being_skippe
     assert result.status == "failed" and "a.f4v" in result.message
 
 
+@needs_links
 def test_links_to_folders_are_followed_once_and_never_in_a_circle(tmp_path: Path) -> None:
     video(tmp_path / "elsewhere" / "a.mp4")
     video(tmp_path / "in" / "real" / "b.mp4")

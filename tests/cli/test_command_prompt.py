@@ -4,12 +4,13 @@ import json
 import subprocess
 import sys
 
+from systems import only_windows_has
 import pytest
 
 from scenivid.cli import main
 from scenivid.machine.shell import format_command
 
-on_windows = pytest.mark.skipif(sys.platform != "win32", reason="only Windows has the Command Prompt")
+on_windows = only_windows_has("the Command Prompt")
 QUOTED = {
     "C:\\out.mp4": "C:\\out.mp4",
     "it's (a) & ^b.mp4": '"it\'s (a) & ^b.mp4"',

@@ -9,6 +9,8 @@ import sys
 import textwrap
 from pathlib import Path
 
+from systems import windows_lacks
+from systems import only_windows_has
 import pytest
 from small_runs import SHORT_PIECES, make_clip
 
@@ -16,7 +18,7 @@ from scenivid.cli import stopping
 from scenivid.engine.resume.work_folder import count_finished_frames
 
 HANG_UP = "SIGBREAK" if os.name == "nt" else "SIGHUP"
-dies_of_signals = pytest.mark.skipif(os.name == "nt", reason="Windows has no death by a signal")
+dies_of_signals = windows_lacks("death by a signal")
 
 HANGS = """
     import hashlib, sys
@@ -62,7 +64,7 @@ def test_a_run_dies_of_a_signal_after_a_short_grace_and_leaves_nothing(
     assert stopping.GRACE_S["stylize"] < 2 and list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.skipif(os.name != "nt", reason="only Windows has Ctrl-Break")
+@only_windows_has("Ctrl-Break")
 @pytest.mark.parametrize("how", ["pass", "hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2 * 10**9)"])
 def test_ctrl_break_ends_a_run_and_leaves_nothing(how: str, tmp_path: Path) -> None:
     press = "import signal, threading; threading.Timer(0.2, signal.raise_signal, [signal.SIGBREAK]).start()"

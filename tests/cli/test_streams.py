@@ -7,13 +7,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+from systems import windows_lacks
 import pytest
 from small_runs import make_clip
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
 
-closes_streams = pytest.mark.skipif(os.name == "nt", reason="Windows has no shell that closes a stream")
+closes_streams = windows_lacks("shell that closes a stream")
 
 
 @closes_streams

@@ -12,6 +12,8 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
+from systems import needs_fifos
+from systems import windows_lacks
 import pytest
 
 from scenivid.cli import main, terminal
@@ -137,7 +139,7 @@ def test_plain_progress_is_lines_also_where_stderr_is_no_terminal(
     assert any(re.match(r"in: 3 of 3 frames, .*frames/s, done in 0:0\d", line) for line in lines), lines
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="no such names there")
+@windows_lacks("line breaks in names")
 def test_a_name_of_two_lines_makes_one_line_of_progress(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -183,13 +185,14 @@ def test_a_log_file_that_can_not_be_written_is_one_line(
     assert capsys.readouterr().err.startswith("error: --log-file")
 
 
-def test_a_log_is_never_appended_to_a_video(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("name", ["in.mp4", pytest.param("pipe", marks=needs_fifos)])
+def test_a_log_is_never_appended_to_a_video(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     video = tmp_path / "in.mp4"
     video.write_bytes(b"\0\0\0\x1cftypisom")
-    os.mkfifo(tmp_path / "pipe")
-    for place in (video, tmp_path / "pipe"):
-        assert _status("stylize", video, tmp_path / "out.mp4", "--log-file", place) == 1
-        assert "is not a text file" in capsys.readouterr().err
+    if name == "pipe":
+        os.mkfifo(tmp_path / name)
+    assert _status("stylize", video, tmp_path / "out.mp4", "--log-file", tmp_path / name) == 1
+    assert "is not a text file" in capsys.readouterr().err
     assert video.stat().st_size == 12
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
+from systems import needs_fifos
 import pytest
 import torch
 from shots_clip import LENGTHS, make_video
@@ -204,6 +205,7 @@ def test_a_trimmed_source_finds_its_stylized_frames(video: Path) -> None:
     assert "only the requested part" in report.notes[0]
 
 
+@needs_fifos
 def test_stylized_frames_may_come_through_a_pipe(video: Path) -> None:
     stylized, pipe, output = paint(video, "painted"), video.with_name("pipe"), video.with_name("out.mkv")
     os.mkfifo(pipe)

@@ -4,6 +4,7 @@ import ctypes
 import stat
 import sys
 
+from systems import only_windows_has
 import pytest
 from PIL import Image
 
@@ -14,7 +15,7 @@ from scenivid.keyframes.files import list_images
 from scenivid.machine.hidden import is_hidden
 from scenivid.video.reading.images.stills import frame_paths
 
-on_windows = pytest.mark.skipif(sys.platform != "win32", reason="only Windows has these attributes")
+on_windows = only_windows_has("these attributes")
 HIDDEN, SYSTEM = stat.FILE_ATTRIBUTE_HIDDEN, stat.FILE_ATTRIBUTE_SYSTEM
 
 

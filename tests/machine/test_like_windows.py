@@ -13,7 +13,7 @@ from small_runs import make_clip, random_style
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = Path(__file__).with_name("like_windows")
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the rules are imposed by means of /proc")
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, whose /proc lists open files")
 
 
 def under_the_rules(folder: Path, program: str) -> str:

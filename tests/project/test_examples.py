@@ -19,6 +19,7 @@ from threading import Thread
 import av
 import imageio_ffmpeg
 import openai
+from systems import windows_lacks
 import pytest
 from PIL import Image, ImageOps
 
@@ -135,7 +136,7 @@ def test_a_sheet_goes_to_an_image_editor_once_and_comes_back_as_a_video(
             assert abs(255 - filmed - drawn).mean() < 15
 
 
-@pytest.mark.skipif(os.name == "nt", reason="a shell script")
+@windows_lacks("bash")
 def test_the_slurm_script_asks_for_what_slurm_demands(tmp_path: Path) -> None:
     """sbatch refuses GPUs per task without a number of tasks; srun doesn't inherit the cores of a task."""
     script = EXAMPLES / "slurm.sh"

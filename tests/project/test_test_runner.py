@@ -12,6 +12,7 @@ from collections import Counter
 from pathlib import Path
 
 import front_ends
+from systems import windows_lacks
 import pytest
 from durations import ALWAYS_QUICK, Record, select_slow
 
@@ -166,7 +167,7 @@ def test_the_sources_of_each_front_end_exist():
     assert [path for path in paths if not any(front_ends.ROOT.glob(path))] == []
 
 
-@pytest.mark.skipif(os.name == "nt", reason="Windows reports no times of child processes")
+@windows_lacks("times of child processes")
 def test_the_users_of_a_fixture_share_the_time_of_its_child_process(tmp_path: Path):
     status, _ = _run_suite(tmp_path, {"a/test_a.py": COSTLY_FIXTURE})
     records = json.loads((tmp_path / "build" / "durations.json").read_text())

@@ -5,6 +5,7 @@ import json
 import shutil
 from fractions import Fraction
 
+from systems import needs_links
 import pytest
 
 from scenivid.engine import StylizeSettings
@@ -42,6 +43,7 @@ def test_installed_styles_move_out_of_the_cache(cache, tmp_path):
     assert find_local("soft").stat().st_mtime_ns == modified
 
 
+@needs_links
 def test_a_style_of_the_same_name_is_neither_replaced_nor_lost(cache, tmp_path):
     installed = tmp_path / "data" / "models"
     installed.mkdir(parents=True)

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from systems import windows_lacks
 import pytest
 import torch
 from safetensors.torch import save
@@ -177,7 +178,7 @@ def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: 
         open_onnx(_loops(tmp_path / "a.onnx"), CPU, OnnxOptions(layout="nchw", value_range="unit"))
 
 
-@pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="signals differ there")
+@windows_lacks("interval timers")
 @pytest.mark.usefixtures("runtime")
 def test_a_network_that_loops_for_ever_ends_with_ctrl_c(tmp_path: Path) -> None:
     session = open_session(_loops(tmp_path / "a.onnx"), CPU)

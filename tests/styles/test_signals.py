@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 
+from systems import windows_lacks
 import pytest
 import torch
 from small_runs import SMALL
@@ -16,7 +17,7 @@ from scenivid.styles.stylizer import convert_to_openvino
 pytest.importorskip("openvino")
 
 
-@pytest.mark.skipif(os.name == "nt", reason="no SIGUSR1")
+@windows_lacks("SIGUSR1")
 def test_a_signal_arrives_after_two_networks_were_freed_in_creation_order() -> None:
     """Where this breaks, the process ends with a segmentation fault."""
     two = [convert_to_openvino(Lite(SMALL), (64, 64), Threads(1, 1, 1), torch.float32) for _ in range(2)]

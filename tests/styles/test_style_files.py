@@ -9,6 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
+from systems import needs_links
 import pytest
 import torch
 from landscapes import as_bytes, landscape
@@ -292,7 +293,7 @@ def test_a_wrong_file_gets_one_line_with_its_name(text, says, folder):
     assert "mine.toml" in str(wrong.value) and "\n" not in str(wrong.value)
 
 
-@pytest.mark.skipif(os.name == "nt", reason="links need privileges there")
+@needs_links
 def test_a_link_does_not_lead_out_of_the_folder(folder):
     shutil.copy("swap.cube", folder.parent)
     Path("up").symlink_to(folder.parent)

@@ -210,7 +210,7 @@ def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:
         zoo.find(str(style.parent))
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="other systems have other folders")
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's folders")
 def test_styles_are_installed_as_user_data_and_moved_out_of_the_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

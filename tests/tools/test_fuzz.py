@@ -8,10 +8,11 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+from systems import windows_lacks
 import pytest
 from scripts import ROOT, load_script
 
-pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+pytestmark = windows_lacks("fork")
 
 
 @pytest.fixture

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from unittest.mock import patch
 
+from systems import windows_lacks
 import pytest
 from starlette.applications import Starlette
 from starlette.requests import Request
@@ -154,7 +155,7 @@ def test_only_this_servers_cookie_counts():
     assert client.get("/", headers={"Cookie": f"scenivid-key-abcd={KEY}"}).status_code == 200
 
 
-@pytest.mark.skipif(os.name == "nt", reason="needs POSIX permissions")
+@windows_lacks("POSIX permissions")
 def test_the_browser_gets_the_key_from_a_private_file_that_is_soon_removed(tmp_path, monkeypatch):
     launched = []
     monkeypatch.setenv("HOME", str(tmp_path))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from systems import HAS_LINKS
 import pytest
 from small_runs import make_clip
 
@@ -37,8 +38,9 @@ def test_nothing_else_is_read_and_nobody_learns_whether_it_is_there(
     name: str, service: UiService, named: Path, tmp_path: Path
 ) -> None:
     outside = make_clip(tmp_path / "out.mkv")
-    (named / "link.mkv").symlink_to(outside)
-    (named / "link").symlink_to(tmp_path, target_is_directory=True)
+    if HAS_LINKS:
+        (named / "link.mkv").symlink_to(outside)
+        (named / "link").symlink_to(tmp_path, target_is_directory=True)
     with pytest.raises(InputError, match=r"no such file in|enter a file name"):
         service.sources.find("me", name)
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
 
+from systems import needs_fifos
 import pytest
 from small_runs import FRAMES, make_clip
 
@@ -210,7 +211,7 @@ def test_a_run_that_cant_continue_is_replaced_by_the_same_rule(source, output, m
     assert _finish(source, output, overwriting) == 0
 
 
-@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="no named pipes")
+@needs_fifos
 def test_a_pipe_leaves_nothing_since_it_cant_be_recognized(source, output):
     def feed():
         with suppress(BrokenPipeError):

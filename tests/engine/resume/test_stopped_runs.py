@@ -4,6 +4,7 @@ import json
 import shutil
 from dataclasses import replace
 
+from systems import needs_links
 import pytest
 from click.testing import CliRunner
 from small_runs import FRAMES, Stop, make_clip
@@ -90,6 +91,7 @@ def test_a_run_without_a_flag_is_refused_and_names_both(source, output, name):
     assert _files(output) == before
 
 
+@needs_links
 def test_a_link_to_the_output_is_refused_too(source, output, tmp_path):
     (link := tmp_path / f"link{output.suffix}").symlink_to(output)
     with pytest.raises(OutputError, match="stopped run"):

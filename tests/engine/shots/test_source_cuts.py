@@ -12,6 +12,7 @@ from threading import Thread
 from unittest.mock import Mock
 
 import imageio_ffmpeg
+from systems import needs_fifos
 import pytest
 from shots_clip import CUTS, DETECTED, make_video
 from small_runs import read_array
@@ -104,7 +105,7 @@ def test_a_preview_has_the_cuts_that_entries_add_and_remove(video, seen):
     assert [round(25 * time) for time in last_cuts] == [0, 14]
 
 
-@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs a named pipe")
+@needs_fifos
 def test_a_pipe_has_the_cuts_of_a_file(video, seen):
     content = make_video(video.with_suffix(".mkv"), "ffv1").read_bytes()
     os.mkfifo(pipe := video.with_name("pipe"))

@@ -8,6 +8,7 @@ import tracemalloc
 
 import numba
 import numpy as np
+from systems import windows_lacks
 import pytest
 
 from scenivid.errors import ConfigError
@@ -248,7 +249,7 @@ def test_a_disabled_compiler_is_named(compiled, monkeypatch):
         kernel(_tenth.__wrapped__)(3.0)
 
 
-@pytest.mark.skipif(os.name == "nt", reason="an open file can't be removed")
+@windows_lacks("way to remove an open file")
 def test_an_exit_during_compilation_removes_the_lock_file(tmp_path, monkeypatch):
     monkeypatch.setattr(atomic, "_unfinished", {})
     with locks.hold(tmp_path / "kernels.lock"):

@@ -61,7 +61,7 @@ def test_a_recording_that_goes_on_is_reported_to_have_grown(tmp_path: Path) -> N
     assert read_while(trimmed, grow) == 5 and not trimmed.notes
 
 
-@pytest.mark.skipif(not sys.platform.startswith("linux"), reason="other systems can't tell")
+@pytest.mark.skipif(not sys.platform.startswith("linux"), reason="needs Linux, which tells who writes a file")
 def test_a_recorder_that_writes_seldom_is_waited_for(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path, rest = recording(tmp_path / "a.mkv")
     with path.open("ab") as recorder:

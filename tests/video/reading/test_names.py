@@ -8,6 +8,9 @@ import threading
 from pathlib import Path
 
 import make_clips
+from systems import needs_fifos
+from systems import IS_WINDOWS
+from systems import windows_lacks
 import pytest
 from clip_cache import ClipCache
 from identity import copy
@@ -24,6 +27,7 @@ NAMES = [
     "a%04d.mp4",
     "[red].mp4",
 ]
+NAMES = [name for name in NAMES if not (IS_WINDOWS and ":" in name)]  # it allows no colon
 
 
 @pytest.fixture
@@ -47,6 +51,7 @@ def test_a_special_name_is_written_like_any_other(clip_cache: ClipCache, here: P
     assert [path.name for path in here.iterdir()] == [name]
 
 
+@windows_lacks("names of arbitrary bytes")
 def test_a_name_that_is_no_utf_8_is_read(clip_cache: ClipCache, here: Path) -> None:
     path = Path(os.fsdecode(b"caf\xe9.mp4"))
     path.write_bytes(clip_cache.take(make_clips.plain).path.read_bytes())
@@ -76,7 +81,8 @@ def playlists(folder: Path, port: int) -> dict[str, str]:
 def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(clip_cache: ClipCache, here: Path) -> None:
     (here / "clip.mp4").write_bytes(clip_cache.take(make_clips.plain).path.read_bytes())
     (here / "notes.txt").write_text("private\n" * 100)
-    os.mkfifo(here / "pipe")
+    if not IS_WINDOWS:
+        os.mkfifo(here / "pipe")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(0.05)
         for name, text in playlists(here, listener.getsockname()[1]).items():
@@ -88,6 +94,7 @@ def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(clip_cache: Clip
             listener.accept()
 
 
+@needs_fifos
 def test_a_pipe_into_which_nobody_writes_is_given_up(here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(container, "PIPE_TIMEOUT_S", 0.05)
     os.mkfifo(here / "x.mp4")
@@ -97,6 +104,7 @@ def test_a_pipe_into_which_nobody_writes_is_given_up(here: Path, monkeypatch: py
         probe(here / "x.mp4")
 
 
+@needs_fifos
 def test_a_pipe_into_which_somebody_writes_is_read(clip_cache: ClipCache, here: Path) -> None:
     data = clip_cache.take(make_clips.plain, ".mkv").path.read_bytes()
     os.mkfifo(here / "x.mkv")

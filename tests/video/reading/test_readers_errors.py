@@ -12,6 +12,7 @@ from typing import Any
 
 import av
 import make_clips
+from systems import needs_fifos
 import pytest
 from clip_cache import ClipCache
 
@@ -123,7 +124,7 @@ def test_an_unknown_decoder_is_refused(clip_cache: ClipCache) -> None:
         open_video(clip_cache.take(make_clips.plain).path, "ffmpeg")
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root may read everything")
+@pytest.mark.skipif(os.name == "nt" or os.geteuid() == 0, reason="root may read everything")
 def test_a_forbidden_file_is_named(tmp_path: Path) -> None:
     path = make_clips.plain(tmp_path / "secret.mp4").path
     path.chmod(0)
@@ -152,7 +153,7 @@ def feed(fifo: Path, data: bytes) -> threading.Thread:
     return thread
 
 
-@pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="no named pipes here")
+@needs_fifos
 def test_a_pipe_is_read_once_by_pyav(clip_cache: ClipCache, tmp_path: Path) -> None:
     made = clip_cache.take(make_clips.variable_rate, ".mkv")
     fifo = tmp_path / "pipe.mkv"

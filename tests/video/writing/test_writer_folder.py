@@ -9,6 +9,8 @@ from pathlib import Path
 import cv2
 import make_clips
 import numpy as np
+from systems import needs_fifos
+from systems import needs_links
 import pytest
 import torch
 from identity import copy, read
@@ -100,6 +102,7 @@ def test_in_an_old_folder_of_frames_only_those_of_the_run_are_replaced_and_only_
     assert sorted(path.name for path in tmp_path.iterdir()) == ["in", "out"]
 
 
+@needs_links
 def test_an_output_that_holds_the_input_or_would_replace_a_frame_of_it_is_refused(tmp_path: Path) -> None:
     images = _folder(tmp_path / "pics", ["001.png", "002.png", "003.png"])
     before = {path: path.read_bytes() for path in tmp_path.rglob("*.png")}
@@ -121,7 +124,8 @@ def test_an_output_that_holds_the_input_or_would_replace_a_frame_of_it_is_refuse
     assert {path: path.read_bytes() for path in tmp_path.rglob("*.png")} == before
 
 
-def test_a_device_or_a_pipe_is_never_replaced(tmp_path: Path) -> None:
+@needs_fifos
+def test_a_pipe_or_a_link_to_a_device_is_never_replaced(tmp_path: Path) -> None:
     source = _folder(tmp_path / "in", ["1.png"])
     (tmp_path / "link.mp4").symlink_to(os.devnull)
     os.mkfifo(tmp_path / "pipe.mp4")
@@ -129,9 +133,14 @@ def test_a_device_or_a_pipe_is_never_replaced(tmp_path: Path) -> None:
     for name in ("link.mp4", "pipe.mp4", "pipe"):
         with pytest.raises(OutputError, match="never replaced"):
             open_writer(tmp_path / name, probe(source), WriterSettings(overwrite=True))
+    assert (tmp_path / "pipe").is_fifo()
+
+
+def test_a_device_is_never_replaced(tmp_path: Path) -> None:
+    source = _folder(tmp_path / "in", ["1.png"])
     with pytest.raises(OutputError, match="never replaced"):
         open_writer(Path(os.devnull), probe(source), WriterSettings(overwrite=True))
-    assert (tmp_path / "pipe").is_fifo() and not Path(os.devnull).is_file()
+    assert not Path(os.devnull).is_file()
 
 
 def test_an_empty_folder_is_filled_without_asking(tmp_path: Path) -> None:

@@ -10,6 +10,8 @@ from fractions import Fraction
 from pathlib import Path
 
 import make_clips
+from systems import needs_links
+from systems import windows_lacks
 import pytest
 import torch
 from identity import copy, read
@@ -107,7 +109,7 @@ def test_an_output_that_appears_meanwhile_is_not_replaced(source: Path, place: P
     assert (place / "out.mp4").read_bytes() == b"somebody else's" and len(list(place.iterdir())) == 1
 
 
-@pytest.mark.parametrize("how", ["itself", "symlink", "hard link", "other spelling"])
+@pytest.mark.parametrize("how", ["itself", pytest.param("symlink", marks=needs_links), "hard link", "other spelling"])
 def test_the_input_is_never_the_output(source: Path, place: Path, how: str) -> None:
     before = source.read_bytes()
     output = place / "out.mp4"
@@ -124,6 +126,7 @@ def test_the_input_is_never_the_output(source: Path, place: Path, how: str) -> N
     assert source.read_bytes() == before
 
 
+@needs_links
 def test_a_link_is_followed_not_replaced(source: Path, place: Path) -> None:
     (place / "link.mp4").symlink_to(place / "real.mp4")
     copy(source, place / "link.mp4")
@@ -240,7 +243,7 @@ CASES = [
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(os.name == "nt", reason="no file size limits there")
+@windows_lacks("limit on a process's file sizes")
 def test_a_full_disk_is_one_line_and_leaves_nothing(source: Path, place: Path) -> None:
     """In a process of its own, in which files can't grow beyond a limit."""
     program = textwrap.dedent(LIMITED).format(source=str(source), place=str(place), cases=CASES)
