@@ -5,9 +5,9 @@ from dataclasses import asdict, fields
 from importlib import import_module
 
 import numpy as np
-from systems import needs_links
 import pytest
 from safetensors.numpy import save_file
+from systems import needs_links
 
 import scenivid
 from scenivid import ConfigError, ModelCard, StylizeSettings

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import av
 import numpy as np
-from systems import needs_fifos
 import pytest
 from PIL import Image
+from systems import needs_fifos
 
 import scenivid
 from scenivid.cli import main

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from systems import needs_fifos
 import pytest
 from fake_jobs import fake_engine, frames, video
+from systems import needs_fifos
 
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.engine import StylizeSettings

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from systems import needs_links
 import pytest
 from fake_jobs import frames, video
+from systems import needs_links
 
 from scenivid.batch.jobs import JobRunner, find_jobs, prepare_output_folder, run_jobs
 from scenivid.batch.sources import SkippedPath

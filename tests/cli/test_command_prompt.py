@@ -4,8 +4,8 @@ import json
 import subprocess
 import sys
 
-from systems import only_windows_has
 import pytest
+from systems import only_windows_has
 
 from scenivid.cli import main
 from scenivid.machine.shell import format_command

@@ -9,10 +9,9 @@ import sys
 import textwrap
 from pathlib import Path
 
-from systems import windows_lacks
-from systems import only_windows_has
 import pytest
 from small_runs import SHORT_PIECES, make_clip
+from systems import only_windows_has, windows_lacks
 
 from scenivid.cli import stopping
 from scenivid.engine.resume.work_folder import count_finished_frames

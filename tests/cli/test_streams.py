@@ -7,9 +7,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from systems import windows_lacks
 import pytest
 from small_runs import make_clip
+from systems import windows_lacks
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video

@@ -12,9 +12,8 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
-from systems import needs_fifos
-from systems import windows_lacks
 import pytest
+from systems import needs_fifos, windows_lacks
 
 from scenivid.cli import main, terminal
 from scenivid.cli.progress import progress_display
@@ -186,7 +185,9 @@ def test_a_log_file_that_can_not_be_written_is_one_line(
 
 
 @pytest.mark.parametrize("name", ["in.mp4", pytest.param("pipe", marks=needs_fifos)])
-def test_a_log_is_never_appended_to_a_video(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_log_is_never_appended_to_a_video(
+    name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     video = tmp_path / "in.mp4"
     video.write_bytes(b"\0\0\0\x1cftypisom")
     if name == "pipe":

@@ -12,11 +12,11 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
-from systems import needs_fifos
 import pytest
 import torch
 from shots_clip import LENGTHS, make_video
 from small_runs import Stop, read
+from systems import needs_fifos
 
 import scenivid
 from scenivid.cluster.pool import InlinePool

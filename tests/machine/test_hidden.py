@@ -2,11 +2,10 @@
 
 import ctypes
 import stat
-import sys
 
-from systems import only_windows_has
 import pytest
 from PIL import Image
+from systems import only_windows_has
 
 import scenivid
 from scenivid.batch.sources import find_sources

@@ -19,9 +19,9 @@ from threading import Thread
 import av
 import imageio_ffmpeg
 import openai
-from systems import windows_lacks
 import pytest
 from PIL import Image, ImageOps
+from systems import windows_lacks
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 Run = Callable[..., str]

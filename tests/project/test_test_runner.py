@@ -12,9 +12,9 @@ from collections import Counter
 from pathlib import Path
 
 import front_ends
-from systems import windows_lacks
 import pytest
 from durations import ALWAYS_QUICK, Record, select_slow
+from systems import windows_lacks
 
 TESTS = Path(__file__).resolve().parents[1]
 MIXED = """

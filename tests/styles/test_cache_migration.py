@@ -5,8 +5,8 @@ import json
 import shutil
 from fractions import Fraction
 
-from systems import needs_links
 import pytest
+from systems import needs_links
 
 from scenivid.engine import StylizeSettings
 from scenivid.engine.resume.fingerprint import stat_digest

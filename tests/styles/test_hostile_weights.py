@@ -10,10 +10,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-from systems import windows_lacks
 import pytest
 import torch
 from safetensors.torch import save
+from systems import windows_lacks
 
 from scenivid.errors import CheckpointError, ScenividError
 from scenivid.styles import zoo

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import signal
 
-from systems import windows_lacks
 import pytest
 import torch
 from small_runs import SMALL
+from systems import windows_lacks
 
 from scenivid.machine.cores import Threads
 from scenivid.styles.lite.network import Lite

@@ -2,19 +2,18 @@
 
 import copy
 import json
-import os
 import shutil
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
-from systems import needs_links
 import pytest
 import torch
 from landscapes import as_bytes, landscape
 from paintings import scene
 from PIL import Image
+from systems import needs_links
 
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings, stylize

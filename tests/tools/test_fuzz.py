@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 from pathlib import Path
 from types import ModuleType
 
-from systems import windows_lacks
 import pytest
 from scripts import ROOT, load_script
+from systems import windows_lacks
 
 pytestmark = windows_lacks("fork")
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from systems import HAS_LINKS
 import pytest
 from small_runs import make_clip
+from systems import HAS_LINKS
 
 from scenivid.errors import InputError
 from scenivid.ui.service import UiService

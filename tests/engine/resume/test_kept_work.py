@@ -10,9 +10,9 @@ from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
 
-from systems import needs_fifos
 import pytest
 from small_runs import FRAMES, make_clip
+from systems import needs_fifos
 
 from scenivid import deflicker_video, find_jobs, run_jobs
 from scenivid.cluster.pool import InlinePool

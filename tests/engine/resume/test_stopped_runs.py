@@ -4,10 +4,10 @@ import json
 import shutil
 from dataclasses import replace
 
-from systems import needs_links
 import pytest
 from click.testing import CliRunner
 from small_runs import FRAMES, Stop, make_clip
+from systems import needs_links
 
 from scenivid import cli, deflicker_video, find_jobs, run_jobs
 from scenivid.batch.records import JobRecord, record_path, write_record

@@ -12,10 +12,10 @@ from threading import Thread
 from unittest.mock import Mock
 
 import imageio_ffmpeg
-from systems import needs_fifos
 import pytest
 from shots_clip import CUTS, DETECTED, make_video
 from small_runs import read_array
+from systems import needs_fifos
 
 from scenivid import ConfigError, StylizeSettings, frames, list_shots, stylize
 from scenivid.cluster.pool import InlinePool

@@ -8,8 +8,8 @@ import tracemalloc
 
 import numba
 import numpy as np
-from systems import windows_lacks
 import pytest
+from systems import windows_lacks
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.jit import dispatcher, kernels

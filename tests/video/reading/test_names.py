@@ -8,12 +8,10 @@ import threading
 from pathlib import Path
 
 import make_clips
-from systems import needs_fifos
-from systems import IS_WINDOWS
-from systems import windows_lacks
 import pytest
 from clip_cache import ClipCache
 from identity import copy
+from systems import IS_WINDOWS, needs_fifos, windows_lacks
 
 from scenivid.errors import InputError
 from scenivid.video import container

@@ -12,9 +12,9 @@ from typing import Any
 
 import av
 import make_clips
-from systems import needs_fifos
 import pytest
 from clip_cache import ClipCache
+from systems import needs_fifos
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.video.container import packets_of

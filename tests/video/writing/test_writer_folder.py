@@ -9,12 +9,11 @@ from pathlib import Path
 import cv2
 import make_clips
 import numpy as np
-from systems import needs_fifos
-from systems import needs_links
 import pytest
 import torch
 from identity import copy, read
 from PIL import Image, ImageCms
+from systems import needs_fifos, needs_links
 
 from scenivid.errors import OutputError
 from scenivid.video.open import probe

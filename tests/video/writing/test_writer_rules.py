@@ -10,11 +10,10 @@ from fractions import Fraction
 from pathlib import Path
 
 import make_clips
-from systems import needs_links
-from systems import windows_lacks
 import pytest
 import torch
 from identity import copy, read
+from systems import needs_links, windows_lacks
 
 from scenivid.errors import ConfigError, OutputError, ScenividError
 from scenivid.machine import atomic
@@ -109,7 +108,9 @@ def test_an_output_that_appears_meanwhile_is_not_replaced(source: Path, place: P
     assert (place / "out.mp4").read_bytes() == b"somebody else's" and len(list(place.iterdir())) == 1
 
 
-@pytest.mark.parametrize("how", ["itself", pytest.param("symlink", marks=needs_links), "hard link", "other spelling"])
+@pytest.mark.parametrize(
+    "how", ["itself", pytest.param("symlink", marks=needs_links), "hard link", "other spelling"]
+)
 def test_the_input_is_never_the_output(source: Path, place: Path, how: str) -> None:
     before = source.read_bytes()
     output = place / "out.mp4"
