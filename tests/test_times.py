@@ -105,7 +105,7 @@ def test_other_text_is_refused(text, rate):
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("node"), reason="needs node")
 def test_the_web_ui_reads_the_same_cases():
-    module = (Path(__file__).parents[1] / "web/src/ui/i18n.ts").read_text()
+    module = (Path(__file__).parents[1] / "web/src/ui/i18n.ts").read_text("utf-8")
     functions = re.findall(r"function (?:positionOf|frameFrom|parseTime)\(.*?\n\}", module, re.DOTALL)
     code = re.sub(r": (number|string)|(?<=\))!", "", "\n".join(functions))
     valid = CASES["frames"] + CASES["seconds"]

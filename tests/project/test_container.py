@@ -17,18 +17,20 @@ from pathlib import Path
 from scenivid.weights.wheel import FACES
 
 ROOT = Path(__file__).resolve().parents[2]
-TEXT = (ROOT / "Dockerfile").read_text()
+TEXT = (ROOT / "Dockerfile").read_text("utf-8")
 
 
 def test_what_is_copied_is_in_the_repository_and_not_ignored() -> None:
-    kept = {line[1:] for line in (ROOT / ".dockerignore").read_text().splitlines() if line.startswith("!")}
+    kept = {
+        line[1:] for line in (ROOT / ".dockerignore").read_text("utf-8").splitlines() if line.startswith("!")
+    }
     copied = [word for line in re.findall(r"^COPY (?!--)(.*)$", TEXT, re.M) for word in line.split()[:-1]]
     assert {"pyproject.toml", "scenivid", "constraints.txt"} <= set(copied)
     assert set(copied) == kept and all((ROOT / name).exists() for name in copied)
 
 
 def test_the_extras_are_known_and_the_python_is_allowed() -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     found = re.search(r"^ARG EXTRAS=(.*)$", TEXT, re.M)
     assert found is not None and set(found[1].split(",")) <= project["optional-dependencies"].keys()
     python = re.search(r"^ARG PYTHON=3\.(\d+)$", TEXT, re.M)
@@ -48,7 +50,7 @@ def test_its_python_line_bundles_the_face_models_into_the_package(tmp_path: Path
     weights = shutil.copytree(ROOT / "scenivid", tmp_path / "scenivid", ignore=large) / "weights"
     cached = tmp_path / "cache" / "weights" / FACES.folder.name
     cached.mkdir(parents=True)
-    source = (weights / "wheel.py").read_text()
+    source = (weights / "wheel.py").read_text("utf-8")
     for name, digest in FACES.files.items():
         (cached / Path(name).name).write_text(name)
         source = source.replace(digest, hashlib.sha256(name.encode()).hexdigest())

@@ -42,7 +42,7 @@ def _normal(name: str) -> str:
 
 def _declared() -> dict[str, set[str]]:
     """Distributions by extra; "" is the base."""
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     lists = {"": project["dependencies"], **project["optional-dependencies"]}
     return {
         extra: {_normal(re.split(r"[^\w.-]", entry, maxsplit=1)[0]) for entry in entries} - {"scenivid"}
@@ -59,7 +59,7 @@ def _distributions() -> Mapping[str, list[str]]:
 def _imported(path: Path) -> set[str]:
     """Distributions that a file imports."""
     known, found = _distributions(), set()
-    for node in ast.walk(ast.parse(path.read_text())):
+    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
         names = [alias.name for alias in node.names] if isinstance(node, ast.Import) else []
         if isinstance(node, ast.ImportFrom):
             names = [node.module or ""]
@@ -132,7 +132,7 @@ def test_help_loads_nothing_large(words: list[str]) -> None:
 )
 def test_versions_that_lack_what_we_count_on_are_not_installed(name: str, too_old: str, enough: str) -> None:
     """A safe `weights_only`, `ActorUnavailableError`."""
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     lines = [*project["dependencies"], *chain(*project["optional-dependencies"].values())]
     bounds = [found.specifier for line in lines if (found := Requirement(line)).name == name]
     assert bounds and all(too_old not in one and enough in one for one in bounds)

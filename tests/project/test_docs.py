@@ -36,13 +36,15 @@ def texts_of(tree: ast.AST) -> Iterator[str]:
 def messages() -> list[str]:
     """What the program can say, read once."""
     return [
-        text for path in (ROOT / "scenivid").rglob("*.py") for text in texts_of(ast.parse(path.read_text()))
+        text
+        for path in (ROOT / "scenivid").rglob("*.py")
+        for text in texts_of(ast.parse(path.read_text("utf-8")))
     ]
 
 
 def quoted() -> list[str]:
     """The messages in the first column of the page of troubles."""
-    return re.findall(r"^\| `(.*?)` \|", (DOCS / "troubleshooting.md").read_text(), re.MULTILINE)
+    return re.findall(r"^\| `(.*?)` \|", (DOCS / "troubleshooting.md").read_text("utf-8"), re.MULTILINE)
 
 
 @pytest.mark.parametrize("message", quoted())
@@ -58,7 +60,7 @@ def test_a_quoted_message_exists_in_the_code(message: str) -> None:
 def test_no_shell_takes_a_part_of_a_command_for_a_pattern() -> None:
     """zsh refuses a command with an unquoted pattern that fits no file: `-map 1:a?`, `.[torch]`."""
     for page in (ROOT / "README.md", *DOCS.glob("*.md")):
-        for block in re.findall(r"^```[a-z]*\n(.*?)^```$", page.read_text(), re.DOTALL | re.MULTILINE):
+        for block in re.findall(r"^```[a-z]*\n(.*?)^```$", page.read_text("utf-8"), re.DOTALL | re.MULTILINE):
             for line in block.splitlines():
                 if re.match(r"(scenivid|pip|ffmpeg|curl) ", line):
                     bare = re.sub(r"\"[^\"]*\"|'[^']*'|\s#.*", "", line)
@@ -96,7 +98,7 @@ def test_the_python_example_of_training_plans_its_stages(tmp_path, monkeypatch, 
 
 def test_pages_name_only_images_that_exist() -> None:
     for page in DOCS.rglob("*.md"):
-        for name in re.findall(r"!\[[^\]]*\]\(([^)]+)\)", page.read_text()):
+        for name in re.findall(r"!\[[^\]]*\]\(([^)]+)\)", page.read_text("utf-8")):
             image = page.parent / name
             assert image.is_file(), f"{page.name}: {name}"
             with Image.open(image) as opened:
@@ -119,6 +121,6 @@ def test_the_site_builds_without_a_warning(tmp_path: Path) -> None:
     ]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert "StylizeSettings" in (tmp_path / "site" / "python-reference" / "index.html").read_text()
+    assert "StylizeSettings" in (tmp_path / "site" / "python-reference" / "index.html").read_text("utf-8")
     for one, other in pairwise(("index.html", "repository/train/index.html", "search/search_index.json")):
         assert (tmp_path / "site" / one).is_file() and (tmp_path / "site" / other).is_file()

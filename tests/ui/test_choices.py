@@ -41,7 +41,7 @@ def test_the_front_ends_options_are_up_to_date() -> None:
 
 
 def test_sliders_have_the_ranges_of_the_options() -> None:
-    text = (Path(server.__file__).parents[1] / "live" / "page.html").read_text()
+    text = (Path(server.__file__).parents[1] / "live" / "page.html").read_text("utf-8")
     sliders = {name: ends for name, *ends in re.findall(r'name="(\w+)" min="(.*?)" max="(.*?)"', text)}
     for name in ("strength", "ink", "consistency"):
         assert [float(end) for end in sliders[name]] == [OPTIONS[name].minimum, OPTIONS[name].maximum]
