@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 
 _VARIABLE_START = re.compile(r"%(?=[^\W\d][\w()]*[%:])")
-"""The Command Prompt replaces `%NAME%` even between quotes."""
+"""The Command Prompt replaces `%NAME%` even between quotes. A quote within the name prevents that."""
 
 
 def format_command(arguments: Iterable[str]) -> str:
@@ -20,7 +20,7 @@ def format_command(arguments: Iterable[str]) -> str:
 def _quote_for_cmd(word: str) -> str:
     if re.fullmatch(r"[\w.:/\\-]+", word, re.ASCII):
         return word
-    return "^%".join(map(_double_quote, _VARIABLE_START.split(word)))
+    return "%".join(map(_double_quote, _VARIABLE_START.split(word)))
 
 
 def _double_quote(text: str) -> str:

@@ -17,7 +17,7 @@ QUOTED = {
     "my frames\\": '"my frames\\\\"',
     "72%,33%": '"72%,33%"',
     "frames/%04d.png": '"frames/%04d.png"',
-    "a %PATH% b.mp4": '"a "^%"PATH% b.mp4"',
+    "a %PATH% b.mp4": '"a "%"PATH% b.mp4"',
     '12" & more': '"12"" & more"',
 }
 
