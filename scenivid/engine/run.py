@@ -182,8 +182,8 @@ def render_and_publish(
     def complete(journal: Journal) -> Report:
         earlier = find_earlier(source, output, target, settings, fingerprint)
         if stored := load_finished(journal.folder, options):
-            tuples = {name: tuple(value) for name, value in stored.items() if isinstance(value, list)}
-            report = Report(**stored | tuples | {"output": output})
+            stored |= {name: tuple(value) for name, value in stored.items() if isinstance(value, list)}
+            report = replace(Report(**stored), output=output)
         else:
             report = render(journal, earlier)
             mark_finished(journal, vars(report), options)

@@ -14,6 +14,7 @@ import numpy as np
 from scenivid.errors import ConfigError
 from scenivid.exports.frame_pairs import open_pair, synchronize
 from scenivid.exports.labels import TEXTS, add_label
+from scenivid.exports.publishing import publish_export
 from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
@@ -24,6 +25,7 @@ from scenivid.video.patterns import is_image_file
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.writing.location import put_location_first
+from scenivid.video.writing.video_track.segments import WorkDirectory
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
 
@@ -129,45 +131,54 @@ def compare(
     is_image = is_image_file(output) and not (wipe and output.suffix.lower() == ".webp")
     animate = bool(wipe or shape or duration or end) and not is_image
     reading = ReadSettings(tone_map=tone_map, order=order)
-    with open_pair(first, second, (start, duration, end), fps, animate, reading) as inputs:
-        info = inputs.info
-        length_s = float(info.duration or _WIPE_PERIOD_S)
-        aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]
-        size = info.height, round(info.width * aspects[0])
-        layout = _Layout.of(*size, stacked, wipe or alone, vertical, shape, full_width)
-        output_info = replace(
-            info,
-            width=layout.width,
-            height=layout.height,
-            bit_depth=8,
-            chroma="420",
-            frames=info.frames if is_image else None,
-            names=(),
-            alpha=False,
-            sample_aspect=Fraction(1) if shape else info.sample_aspect,
-        )
-        settings = WriterSettings(overwrite=overwrite, strip_location=strip_location, audio=audio)
-        with open_writer(
-            output, output_info, settings, start=inputs.start, duration=inputs.duration
-        ) as writer:
-            ratio = layout.part_width * size[0] / (layout.part_height * size[1])
-            focus = find_focus(inputs.readers[0]) if find_focus and abs(ratio - 1) > 0.02 else None
-            sweep, origin = _single_wipe if shape else _repeated_wipe, None
-            for count, (time, length, images) in enumerate(synchronize(*inputs.frames), 1):
-                origin = time if origin is None else origin
-                edge = 0.5 if info.frames == 1 else sweep(float(time - origin), length_s)
-                hidden = int(alone or (wipe and edge == 0))
-                shown = list(zip(images, aspects, strict=True))[hidden:]
-                parts = [
-                    _crop_to_fill(*one, layout, focus(float(time)) if focus else position) for one in shown
-                ]
-                if labels:
-                    parts = [add_label(part, side == 1, language) for side, part in enumerate(parts, hidden)]
-                # The writer trims the other tracks to these timestamps, so they must be those of `first`.
-                writer.write(Clip(layout.combine(parts, edge)[None], (info.start + time,), (length,)))
-                if progress is not None:
-                    progress(count, info.frames and max(count, info.frames))
-    return put_location_first([*inputs.notes, *writer.notes])
+
+    def write(work: WorkDirectory | None) -> tuple[int, list[str]]:
+        with open_pair(first, second, (start, duration, end), fps, animate, reading) as inputs:
+            info = inputs.info
+            length_s = float(info.duration or _WIPE_PERIOD_S)
+            aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]
+            size = info.height, round(info.width * aspects[0])
+            layout = _Layout.of(*size, stacked, wipe or alone, vertical, shape, full_width)
+            output_info = replace(
+                info,
+                width=layout.width,
+                height=layout.height,
+                bit_depth=8,
+                chroma="420",
+                frames=info.frames if is_image else None,
+                names=(),
+                alpha=False,
+                sample_aspect=Fraction(1) if shape else info.sample_aspect,
+            )
+            settings = WriterSettings(overwrite=overwrite, strip_location=strip_location, audio=audio)
+            with open_writer(
+                output, output_info, settings, start=inputs.start, duration=inputs.duration, work=work
+            ) as writer:
+                ratio = layout.part_width * size[0] / (layout.part_height * size[1])
+                focus = find_focus(inputs.readers[0]) if find_focus and abs(ratio - 1) > 0.02 else None
+                sweep, origin = _single_wipe if shape else _repeated_wipe, None
+                for count, (time, length, images) in enumerate(synchronize(*inputs.frames), 1):
+                    origin = time if origin is None else origin
+                    edge = 0.5 if info.frames == 1 else sweep(float(time - origin), length_s)
+                    hidden = int(alone or (wipe and edge == 0))
+                    shown = list(zip(images, aspects, strict=True))[hidden:]
+                    parts = [
+                        _crop_to_fill(*one, layout, focus(float(time)) if focus else position)
+                        for one in shown
+                    ]
+                    if labels:
+                        parts = [
+                            add_label(part, side == 1, language) for side, part in enumerate(parts, hidden)
+                        ]
+                    # The writer trims the other tracks to these timestamps, which must be those of `first`.
+                    writer.write(Clip(layout.combine(parts, edge)[None], (info.start + time,), (length,)))
+                    if progress is not None:
+                        progress(count, info.frames and max(count, info.frames))
+        return count, put_location_first([*inputs.notes, *writer.notes])
+
+    framing = stacked, wipe, vertical, shape, alone, bool(find_focus), position, full_width
+    options = framing, (start, duration, end), fps, reading, labels, language, strip_location, audio
+    return publish_export((first, second), output, options, overwrite, write)
 
 
 def compare_frames(

@@ -112,17 +112,24 @@ def test_a_batch_keeps_the_result_too(source, held):
     assert (run().frames, progress.called) == (FRAMES, False)
 
 
+@pytest.mark.parametrize(("options", "renders"), [({}, False), ({"stacked": True}, True)])
+def test_a_comparison_keeps_its_result_for_the_same_command(source, held, options, renders):
+    (output := Path("both.mp4")).write_text("old")
+    held[output.name] = FOREVER
+    with pytest.raises(OutputError, match="open in another program"):
+        compare(source, source, output, overwrite=True)
+    held.clear()
+    compare(source, source, output, overwrite=True, progress=(progress := Mock()), **options)
+    assert progress.called == renders and output.read_bytes() != b"old" and not list(Path().glob(".*"))
+
+
 def test_other_outputs_are_kept_under_a_similar_name(source, held):
-    for name, write in {
-        "both.mp4": lambda path: compare(source, source, path, overwrite=True),
-        "frame.png": lambda path: atomic.write_file(path, "new"),
-    }.items():
-        (output := Path(name)).write_text("old")
-        held[name] = FOREVER
-        for kept in f"{output.stem}-new", f"{output.stem}-new2":
-            with pytest.raises(OutputError, match=f"open in another program.*kept as {kept}"):
-                write(output)
-            assert output.with_stem(kept).stat().st_size and output.read_text() == "old"
+    (output := Path("frame.png")).write_text("old")
+    held[output.name] = FOREVER
+    for kept in "frame-new.png", "frame-new2.png":
+        with pytest.raises(OutputError, match=f"open in another program.*kept as {kept}"):
+            atomic.write_file(output, "new")
+        assert (Path(kept).read_text(), output.read_text()) == ("new", "old")
 
 
 @pytest.mark.parametrize("name", ["journal.json", "00000003.states", "out.mp4"])
