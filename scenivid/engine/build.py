@@ -13,6 +13,7 @@ from scenivid.engine.delay import Delay
 from scenivid.engine.facts import DeviceFacts, SourceFacts
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
+from scenivid.engine.objects.chosen import ObjectTracks
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
@@ -31,7 +32,6 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.objects.chosen import ObjectTracks
 from scenivid.options import SCENE_STYLE
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend

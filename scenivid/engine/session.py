@@ -18,6 +18,7 @@ from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.clip_supply import ClipSupply, count_frames
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.objects.chosen import follow_objects
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.opening import OpenFiles
 from scenivid.engine.people.lineup import Lineup
@@ -31,7 +32,6 @@ from scenivid.engine.shots.plan import ShotPlan, ShotPlanner
 from scenivid.engine.shots.record import EarlierOutput
 from scenivid.machine.cores import frame_memory, use_threads
 from scenivid.notes import Note
-from scenivid.objects.chosen import follow_objects
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.pipeline import STAGES, Stopwatch
 from scenivid.stages.shots import Cut, States

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import pairwise
@@ -23,7 +23,6 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.masks import find_mismatch, refill
 from scenivid.motion.sampler import displace
 from scenivid.objects.sam import Image
-from scenivid.objects.source import ObjectSource
 
 _FLOW_SIDE = 448
 _FIT_STEPS = (3, 1)
@@ -50,9 +49,12 @@ class Carried:
 class Footage:
     """Consecutive frames of one shot, in either direction. Indices count from the first of them."""
 
-    def __init__(self, source: ObjectSource, frames: range) -> None:
-        self.size, self.last = source.size, len(frames) - 1
-        self._source, self._frames = source, frames
+    def __init__(
+        self, read: Callable[[Sequence[int]], list[Image]], size: tuple[int, int], frames: range
+    ) -> None:
+        """`read` returns frames of the source at `size`, and raises `InputError` if all are damaged."""
+        self.size, self.last = size, len(frames) - 1
+        self._read, self._frames = read, frames
         self._images: dict[int, Image] = {}
         self._small = small = working_size(*self.size, _FLOW_SIDE)
         self._estimator = Dis(Effort.SPARSE)
@@ -64,13 +66,13 @@ class Footage:
     def prefetch(self, indices: Sequence[int]) -> None:
         """Read only these frames, which may be all that is needed."""
         with suppress(InputError):  # they are damaged, and others will replace them
-            images = self._source.read([self._frames[index] for index in indices])
+            images = self._read([self._frames[index] for index in indices])
             self._images.update(zip(indices, images, strict=True))
 
     def image(self, index: int) -> Image:
         """The first frame that hasn't been prefetched makes it read all."""
         if index not in self._images:
-            self._images.update(enumerate(self._source.read(self._frames)))
+            self._images.update(enumerate(self._read(self._frames)))
         return self._images[index]
 
     def carry(self, matte: Plane, source: int, target: int) -> Carried:

@@ -12,16 +12,16 @@ import cv2
 import numpy as np
 
 from scenivid.engine.build import select_device
+from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.source import ObjectSource
+from scenivid.engine.objects.track import ObjectTrack
 from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.preview.footage import open_at
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Grey
 from scenivid.machine.paths import cached_by_file
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit, Selection
-from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import strip_folders

@@ -4,8 +4,9 @@ from functools import partial
 import pytest
 from things import ColourSam
 
+from scenivid.engine.objects import track
 from scenivid.machine.compiled_cache import matte_cache
-from scenivid.objects import sam, track
+from scenivid.objects import sam
 
 
 @pytest.fixture(autouse=True)

@@ -11,11 +11,11 @@ from things import BLUE, RADIUS, RED, ColourSam, disc_mask, make_video, point_at
 import scenivid
 from scenivid.effects import layers
 from scenivid.effects.people.layer import Faces
+from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.source import ObjectSource
+from scenivid.engine.objects.track import ObjectTrack
 from scenivid.objects import sam
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit
-from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack
 from scenivid.weights.catalogue import SAM
 from scenivid.weights.wheel import FACES
 

@@ -21,9 +21,9 @@ from scenivid.cli import main
 from scenivid.cluster.pool import InlinePool
 from scenivid.dispatch import stylize_video
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.objects.chosen import ObjectTracks
 from scenivid.errors import ConfigError
 from scenivid.objects import sam
-from scenivid.objects.chosen import ObjectTracks
 from scenivid.progress import show_steps
 
 SHOTS = [

@@ -7,12 +7,12 @@ import numpy as np
 import pytest
 from things import BLUE, RADIUS, RATE, RED, ColourSam, disc_mask, make_video, point_at
 
+from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.source import ObjectSource
+from scenivid.engine.objects.track import ObjectTrack
 from scenivid.errors import Cancelled, ConfigError, InputError
 from scenivid.objects import sam
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit
-from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack
 
 SHOTS = [
     (15, lambda index: [(100 - index, 30, RED)]),

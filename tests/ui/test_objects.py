@@ -12,10 +12,10 @@ from test_cast import client as client
 from test_cast import upload
 from test_shots_api import render
 
+from scenivid.engine.objects.track import Span
 from scenivid.engine.shots import cuts
 from scenivid.errors import ConfigError
 from scenivid.objects.sam import load_sam
-from scenivid.objects.track import Span
 from scenivid.progress import Meter
 from scenivid.ui.work.following import follow_object
 
@@ -43,10 +43,10 @@ def followed(monkeypatch):
         parts = (range(max(one.start, frames.start), min(one.stop, frames.stop)) for one in FOUND)
         return [Span(part, part.start / 24, part.stop / 24) for part in parts if part]
 
-    monkeypatch.setattr("scenivid.objects.picker.ObjectPicker.encode", lambda *_: None)
-    monkeypatch.setattr("scenivid.objects.picker.ObjectPicker.matte", matte)
-    monkeypatch.setattr("scenivid.objects.track.ObjectTrack.follow", follow)
-    monkeypatch.setattr("scenivid.objects.track.TRACKING_VERSION", "stub")
+    monkeypatch.setattr("scenivid.engine.objects.picker.ObjectPicker.encode", lambda *_: None)
+    monkeypatch.setattr("scenivid.engine.objects.picker.ObjectPicker.matte", matte)
+    monkeypatch.setattr("scenivid.engine.objects.track.ObjectTrack.follow", follow)
+    monkeypatch.setattr("scenivid.engine.objects.track.TRACKING_VERSION", "stub")
     monkeypatch.setattr("scenivid.ui.work.following._PIECE_FRAMES", 6)
     return ranges
 
@@ -128,7 +128,7 @@ def test_the_estimate_includes_what_is_still_to_be_followed(own_home, client, so
     assert estimate() == 10 and estimate(object=["5%,5%:keep", "9%,9%:keep"]) == 16
     assert estimate(object=["5%,5%:keep"], duration=0.5) == 11.5
     monkeypatch.setattr("scenivid.engine.shots.cuts.SourceCuts.knows", lambda *_: True)
-    monkeypatch.setattr("scenivid.objects.track._list_found", lambda _: [])  # all is cached
+    monkeypatch.setattr("scenivid.engine.objects.track._list_found", lambda _: [])  # all is cached
     assert estimate(object=["5%,5%:keep"]) == 10
 
 

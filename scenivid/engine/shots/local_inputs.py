@@ -19,8 +19,8 @@ from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.video.frame_clock import FrameClock
 
 if TYPE_CHECKING:
+    from scenivid.engine.objects.chosen import ObjectTracks
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
-    from scenivid.objects.chosen import ObjectTracks
 
 
 @dataclass(frozen=True)

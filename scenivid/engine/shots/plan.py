@@ -16,6 +16,7 @@ from itertools import groupby
 from pathlib import Path
 
 from scenivid.engine.chain import Chain
+from scenivid.engine.objects.chosen import ObjectTracks
 from scenivid.engine.request import Request
 from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
@@ -27,7 +28,6 @@ from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
-from scenivid.objects.chosen import ObjectTracks
 from scenivid.stages.frame import Frame
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import Cut, LeadIn, SegmentLengths, ShotTracker

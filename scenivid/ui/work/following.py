@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.build import select_device
+from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.source import ObjectSource
+from scenivid.engine.objects.track import ObjectTrack
 from scenivid.machine.atomic import write_file
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import ObjectEdit
-from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.work.round_trip import RESULT

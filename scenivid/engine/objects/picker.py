@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from scenivid.engine.objects.source import ObjectSource
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.objects import sam
 from scenivid.objects.carry import fit_matte, read_logits
 from scenivid.objects.sam import Features, Guess, Image
 from scenivid.objects.selection import Extent, Point, Selection
-from scenivid.objects.source import ObjectSource
 
 _SMALLER = 0.8
 """The largest share of the whole that a part can have."""

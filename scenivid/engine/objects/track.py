@@ -20,12 +20,12 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.engine.objects.picker import ObjectPicker
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Grey
 from scenivid.machine.compiled_cache import entry_name, matte_cache
 from scenivid.objects import sam
 from scenivid.objects.carry import Footage
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.sampling import Sampler, Spacing, Stretch, Target
 from scenivid.objects.selection import Selection
 
@@ -211,7 +211,7 @@ class ObjectTrack:
         if before and len(place.frames) == 1:
             return before
         target = self._target
-        footage = Footage(self.source, place.frames)
+        footage = Footage(self.source.read, self.source.size, place.frames)
         reached = 0
 
         def encode(index: int) -> sam.Features:

@@ -10,16 +10,16 @@ from fractions import Fraction
 from functools import partial
 from typing import TYPE_CHECKING
 
+from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.source import ObjectSource
+from scenivid.engine.objects.track import ObjectTrack
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.imaging.planes import Plane
 from scenivid.objects.carry import read_opacity
-from scenivid.objects.picker import ObjectPicker
 from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
-from scenivid.objects.source import ObjectSource
-from scenivid.objects.track import ObjectTrack
 from scenivid.progress import Meter, step_display
 from scenivid.stages.objects import Thing, contains_face
 from scenivid.video.random_access import frame_index_at
