@@ -34,6 +34,7 @@ COMMANDS = {
     "styles": "List, preview, import, export and learn styles.",
     "ui": "Start the web UI and its HTTP API.",
     "weights": "List and download third-party model weights.",
+    "cache": "Show the size of the cache, or empty it.",
     "probe": "Show the properties of a video file.",
     "compare": "Make a before/after video.",
     "bench": "Benchmark every stage on this machine.",

@@ -34,6 +34,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shots.record import EarlierOutput
 from scenivid.errors import RESTART_ADVICE, DamagedRunError, OutputError
 from scenivid.machine import atomic
+from scenivid.machine.cache_users import use_cache
 from scenivid.progress import ProgressState, show_steps, step_display
 from scenivid.stages.colour_memory.flash_note import merge_notes
 from scenivid.stages.shots import States
@@ -100,6 +101,7 @@ class _PartEnd:
     is_last: bool = False
 
 
+@use_cache()
 def stylize_in_parts(
     source: Path,
     output: Path,

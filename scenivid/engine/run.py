@@ -36,6 +36,7 @@ from scenivid.engine.shots.record import EarlierOutput, find_earlier, keep_recor
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import atomic, cloud
+from scenivid.machine.cache_users import use_cache
 from scenivid.machine.filenames import parse_output, parse_path
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
@@ -129,6 +130,7 @@ def stylize(
     return report
 
 
+@use_cache()
 def stylize_cached(
     cache: ModelCache,
     source: Path,

@@ -41,6 +41,7 @@ from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_
 from scenivid.keyframes.search import FrameSearch
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.machine.atomic import write_file
+from scenivid.machine.cache_users import use_cache
 from scenivid.machine.cores import frame_memory, release_memory
 from scenivid.options import PROPAGATIONS
 from scenivid.perception.people import release_networks
@@ -87,6 +88,7 @@ class _Request:
         )
 
 
+@use_cache()
 def keyframe_settings(
     source: Path | str,
     painted: Painted,

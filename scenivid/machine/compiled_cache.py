@@ -17,7 +17,7 @@ from pathlib import Path
 from scenivid.errors import ScenividError
 from scenivid.machine import atomic
 from scenivid.machine.file_version import file_version
-from scenivid.machine.paths import cache_dir, cached_by_file, make_private, private_dir
+from scenivid.machine.paths import CACHE_PARTS, cached_by_file, make_private, private_dir
 
 _MAX_BYTES = 256 << 20
 """Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
@@ -106,7 +106,7 @@ def kernel_cache() -> CompiledCache:
     """The cache of kernels: in `$NUMBA_CACHE_DIR` if that is set, and in the user's cache folder."""
     chosen = os.environ.get("NUMBA_CACHE_DIR")
     first = [Path(chosen, "scenivid-kernels")] if chosen else []
-    return CompiledCache((*first, *_user_folders("kernels", is_private=False)), _MAX_BYTES, is_private=False)
+    return CompiledCache((*first, *_user_folders("kernels")), _MAX_BYTES, is_private=False)
 
 
 def cut_cache() -> CompiledCache:
@@ -162,9 +162,9 @@ _hash_once = cached_by_file(hash_file)
 """A run asks for the digest of each model several times."""
 
 
-def _user_folders(kind: str, is_private: bool = True) -> tuple[Path, ...]:
+def _user_folders(kind: str) -> tuple[Path, ...]:
     try:
-        return (private_dir(kind) if is_private else cache_dir() / "compiled" / kind,)
+        return (private_dir(kind) if CACHE_PARTS[kind].is_private else CACHE_PARTS[kind].folder,)
     except ScenividError:  # there is no home folder
         return ()
 

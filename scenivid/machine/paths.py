@@ -13,6 +13,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import lru_cache, wraps
 from pathlib import Path
 from typing import TypeVar
@@ -30,6 +31,35 @@ _NAME = "scenivid"
 _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)
 
 
+@dataclass(frozen=True)
+class CachePart:
+    """A folder of results that can be computed again."""
+
+    subfolder: str
+    about: str
+    entries: str = ".*"
+    """A regular expression for the names of its entries. In `$SCENIVID_HOME`, users may keep other files."""
+    is_private: bool = True
+
+    @property
+    def folder(self) -> Path:
+        return cache_dir() / self.subfolder
+
+
+CACHE_PARTS = {
+    "analyses": CachePart("analyses", "what was found in sources", r"[0-9a-f]{32}\b.*"),
+    "cuts": CachePart("compiled/cuts", "the cuts of sources"),
+    "mattes": CachePart("compiled/mattes", "the mattes of --object"),
+    "painted": CachePart(
+        "painted", "tracked keyframes", r"(window-)?[0-9a-f]{24}\b.*|step-costs\.json|\.[0-9a-f]{8}\.part"
+    ),
+    "kernels": CachePart("compiled/kernels", "compiled code", is_private=False),
+    "models": CachePart("compiled/models", "compiled models, and digests of sources"),
+    "tensorrt": CachePart("tensorrt", "TensorRT's engines", "TensorrtExecutionProvider_.*", is_private=False),
+}
+"""What `scenivid cache clear` may delete, besides the downloads."""
+
+
 def cache_dir() -> Path:
     """The folder for what can be downloaded or made again: `$SCENIVID_HOME`, or the system's cache directory.
 
@@ -37,6 +67,11 @@ def cache_dir() -> Path:
     and a folder in `%LOCALAPPDATA%` on Windows.
     """
     return _scenivid_home() or platformdirs.user_cache_path(_NAME, appauthor=False)
+
+
+def weights_dir() -> Path:
+    """The folder for the downloads that aren't shared with PyTorch."""
+    return cache_dir() / "weights"
 
 
 def data_dir() -> Path:
@@ -69,15 +104,8 @@ def private_dir(name: str) -> Path:
     created is reported by whoever writes into it.
     """
     cache, state = cache_dir(), state_dir()
-    folders = {
-        "models": cache / "compiled" / "models",  # with the digests of sources
-        "cuts": cache / "compiled" / "cuts",
-        "mattes": cache / "compiled" / "mattes",
-        "painted": cache / "painted",
-        "sheets": data_dir() / "sheets",
-        "renders": state / "renders",
-        "ui": state / "ui",
-    }
+    folders = {key: cache / part.subfolder for key, part in CACHE_PARTS.items() if part.is_private}
+    folders |= {"sheets": data_dir() / "sheets", "renders": state / "renders", "ui": state / "ui"}
     for folder in folders.values():
         if folder is folders[name] or os.path.isdir(folder):  # noqa: PTH112 (`Path.is_dir` can raise)
             with suppress(OSError):
@@ -96,13 +124,13 @@ def make_private(folder: Path) -> None:
         folder.chmod(mode & stat.S_IRWXU)
 
 
-def torch_hub_dir() -> Path:
-    """`torch.hub.get_dir()`, without loading torch."""
+def torch_weights_dir() -> Path:
+    """The folder `checkpoints` in `torch.hub.get_dir()`, without loading torch."""
     if "torch" in sys.modules:
-        return Path(sys.modules["torch"].hub.get_dir())
+        return Path(sys.modules["torch"].hub.get_dir(), "checkpoints")
     _ensure_home()
     home = os.environ.get("TORCH_HOME") or Path(os.environ.get("XDG_CACHE_HOME") or "~/.cache") / "torch"
-    return Path(home).expanduser() / "hub"
+    return Path(home).expanduser() / "hub" / "checkpoints"
 
 
 def is_reserved_name(name: str) -> bool:

@@ -79,7 +79,7 @@ def load_dino(
     """DINOv2-small with Meta's weights, frozen.
 
     Args:
-        weights: Hugging Face's model.safetensors; None takes torch's cache.
+        weights: Hugging Face's model.safetensors; None takes the downloaded one.
         download: fetch the file if it isn't there.
 
     Raises:

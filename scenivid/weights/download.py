@@ -1,4 +1,4 @@
-"""Downloads third-party weights into torch's cache and verifies them. Without a connection it fails quickly.
+"""Downloads third-party weights and verifies them. Without a connection it fails quickly.
 
 Two processes that need the same file download it only once. A damaged file is downloaded again.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,7 +16,7 @@ class PublishedWeights:
     name: str
     url: str
     file: str
-    """Name in torch's cache."""
+    """The local name."""
     sha256: str = ""
     """Prefix of the file's SHA-256; empty if the publisher gives none."""
     licence: str = ""
@@ -27,6 +28,8 @@ class PublishedWeights:
     """Whether the licence allows commercial use; None if that is unclear."""
     alternative: PublishedWeights | None = None
     """An entry with the same tensors from another host, used if this one is unavailable."""
+    is_face_model: bool = False
+    """Whether it is downloaded into scenivid's cache instead of PyTorch's."""
 
     @property
     def sources(self) -> tuple[PublishedWeights, ...]:
@@ -35,8 +38,12 @@ class PublishedWeights:
 
     @property
     def path(self) -> Path:
-        """Path in torch's cache: `$TORCH_HOME/hub/checkpoints/FILE`."""
-        return paths.torch_hub_dir() / "checkpoints" / self.file
+        """The local path. A face model is also found in PyTorch's cache, where releases up to 2.1 put it."""
+        shared = paths.torch_weights_dir() / self.file
+        if not self.is_face_model:
+            return shared
+        own = paths.weights_dir() / self.file
+        return next(filter(os.path.isfile, (own, shared)), own)
 
     @property
     def is_cached(self) -> bool:

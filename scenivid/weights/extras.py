@@ -15,6 +15,7 @@ FACE_LANDMARKER = PublishedWeights(
     "Apache-2.0, Google",
     "more accurate expressions for --faces anime",
     commercial=True,
+    is_face_model=True,
 )
 _YUNET_ON_GITHUB = PublishedWeights(
     "yunet",
@@ -25,6 +26,7 @@ _YUNET_ON_GITHUB = PublishedWeights(
     licence="MIT (OpenCV Zoo); trained on WIDER FACE, which has its own terms",
     commercial=True,
     about="YuNet: small faces and profiles for --faces anime, and `train data` with rules.faces = drop",
+    is_face_model=True,
 )
 # The GitHub repository is archived, and its Git LFS quota runs out. OpenCV publishes the same file here.
 YUNET = replace(
@@ -42,6 +44,7 @@ EMBEDDING_GRAPH = PublishedWeights(
     licence="Apache-2.0, Intel",
     commercial=True,
     about=f"{_REIDENTIFICATION}: face recognition, which gives a person one character in all shots",
+    is_face_model=True,
 )
 EMBEDDING_WEIGHTS = replace(
     EMBEDDING_GRAPH,
@@ -61,5 +64,6 @@ DINO = PublishedWeights(
     licence="Apache-2.0 (Meta)",
     commercial=True,
     about="DINOv2-small: the scene model of `anime`; also for fine-tuning, pair selection and a metric",
+    is_face_model=True,
 )
 EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET, *FACE_EMBEDDING, DINO)}

@@ -121,6 +121,7 @@ def test_pairs_across_a_cut_do_not_count(tmp_path: Path) -> None:
     assert report.value("e_warp_long") == pytest.approx(sum(parts) / 2, rel=1e-4)  # type: ignore[arg-type]
 
 
+@pytest.mark.usefixtures("own_home")
 def test_json_is_strict_and_carries_every_metric(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TORCH_HOME", str(tmp_path))  # no weights are here
     folder = save(tmp_path / "a", panning(3))

@@ -24,8 +24,8 @@ CPU = torch.device("cpu")
 
 
 @pytest.fixture
-def cache(tmp_path: Path) -> Iterator[Path]:
-    """An empty torch cache."""
+def cache(tmp_path: Path, own_home: None) -> Iterator[Path]:
+    """An empty torch cache, and no face models."""
     before = torch.hub.get_dir()
     torch.hub.set_dir(str(tmp_path))
     folder = tmp_path / "checkpoints"

@@ -152,6 +152,7 @@ def test_a_wrong_encoder_is_reported(tmp_path, content):
         load_encoder(weights=tmp_path / "model.safetensors")
 
 
+@pytest.mark.usefixtures("own_home")
 def test_a_missing_encoder_is_not_downloaded_unasked(tmp_path, monkeypatch):
     monkeypatch.setenv("TORCH_HOME", str(tmp_path))
     with pytest.raises(CheckpointError, match="dinov2-small"):

@@ -43,6 +43,11 @@ def recall_sheets(source: Path) -> list[Times]:
         return []
 
 
+def is_history(cached: Path) -> bool:
+    """Whether a file in the keyframes' cache is a history that hasn't been moved yet. Others hold objects."""
+    return cached.suffix == ".json" and read_header(cached, 1) == b"["
+
+
 def _read_history(file: Path) -> list[Times]:
     if not file.exists():
         return []
@@ -61,10 +66,10 @@ def _file_name(cached: Path) -> str:
 
 
 def _move_out_of_cache(folder: Path) -> None:
-    """Move the histories that releases up to 1.10 kept in the cache. Its other JSON files hold objects."""
+    """Move the histories that releases up to 1.10 kept in the cache."""
     for cached in paths.private_dir("painted").glob("*.json"):
         with suppress(*_ERRORS):  # the file then stays, and the next call tries again
-            if read_header(cached, 1) == b"[":
+            if is_history(cached):
                 file = folder / _file_name(cached)
                 merged = dict.fromkeys([*_read_history(file), *_read_history(cached)])
                 write_file(file, json.dumps(list(merged), default=str))

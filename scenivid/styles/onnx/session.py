@@ -24,7 +24,7 @@ from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import available_memory
 from scenivid.machine.lazy import torch
 from scenivid.machine.nvidia import onnxruntime_requirement
-from scenivid.machine.paths import cache_dir
+from scenivid.machine.paths import CACHE_PARTS
 from scenivid.styles.onnx.openvino_session import PROVIDER, OpenVinoSession
 
 _CPU = "CPUExecutionProvider"
@@ -73,7 +73,7 @@ def provider_options(name: str, device: torch.device | str) -> dict[str, str]:
     index = str(device).partition(":")[2]
     options = {"device_id": index} if index and name in (_CUDA, _TENSORRT) else {}
     if name == _TENSORRT:  # its engines are cached, since compiling takes minutes for each frame size
-        folder = cache_dir() / "tensorrt"
+        folder = CACHE_PARTS["tensorrt"].folder
         folder.mkdir(parents=True, exist_ok=True)
         options |= {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(folder)}
     if name == "OpenVINOExecutionProvider" and device_type(device) == "xpu":
