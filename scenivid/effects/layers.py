@@ -15,7 +15,7 @@ from scenivid.errors import CheckpointError
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.notes import Note
-from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
+from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut_cached, pack_lut
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.fades import LaterFrames
@@ -115,7 +115,7 @@ class Grading:
     """Applies a colour grade as a 3D LUT, where the model can't: skies and faces come after the model."""
 
     def __init__(self, grade: Callable[[Array], Array]) -> None:
-        self._table = pack_lut(bake_lut(grade))
+        self._table = pack_lut(bake_lut_cached(grade))
 
     def __call__(self, scene: Scene) -> None:
         self.apply(scene.result)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import lru_cache
+from dataclasses import is_dataclass
+from functools import cache, lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -11,6 +13,8 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.jit.kernels import helper, kernel, lerp4
 from scenivid.imaging.rows import sample_position
+from scenivid.imaging.trees import leaves
+from scenivid.machine.compiled_cache import entry_name, file_checksum, model_cache
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:
@@ -34,7 +38,21 @@ def bake_lut(grade: Callable[[Array], Array]) -> Array:
 @lru_cache(_CACHED_LUTS)
 def bake_lut_cached(grade: Callable[[Array], Array]) -> Array:
     """`bake_lut` for an immutable grade. The result is shared, and must not be modified."""
-    return bake_lut(grade)
+    if not is_dataclass(grade):  # nothing identifies it in another process
+        return bake_lut(grade)
+    name = entry_name("lut", _describe_code(), grade, leaves(grade))  # `repr` leaves out the large fields
+    if (content := model_cache().read(name)) is None:
+        content = bake_lut(grade).astype(np.float32).tobytes()
+        model_cache().write(name, content)
+    return np.frombuffer(content, np.float32).reshape(NODES, NODES, NODES, 3).copy()
+
+
+@cache
+def _describe_code() -> object:
+    """Identify all code that a grade may run."""
+    styles = Path(__file__).parent
+    files = sorted([*styles.rglob("*.py"), *styles.with_name("imaging").glob("*.py")])
+    return np.__version__, [file_checksum(file) for file in (__file__, *files)]
 
 
 def trilinear(cube: Any, rgb: Array) -> Array:

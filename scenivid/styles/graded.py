@@ -25,7 +25,8 @@ def with_grade(style: Stylizer, grade: ColourGrade | None) -> Stylizer:
         return style
     if merge := family_of(style.card.architecture).graded:
         return merge(style, grade)
-    return GradedStylizer(style, colour_lut.bake_lut(grade.combine_with(None).attenuate(style.strength)))
+    lut = colour_lut.bake_lut_cached(grade.combine_with(None).attenuate(style.strength))
+    return GradedStylizer(style, lut)
 
 
 class GradedStylizer(StylizerWrapper):

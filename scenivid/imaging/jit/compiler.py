@@ -3,7 +3,6 @@
 # mypy: allow-untyped-calls
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
 from functools import cache
 from types import FunctionType
 from typing import Any
@@ -29,18 +28,6 @@ def inline(function: FunctionType) -> Any:
     """What Numba calls in place of a helper. Python can't call it."""
     options: dict[str, Any] = OPTIONS | {"no_cpython_wrapper": True}
     return numba.njit(function, forceinline=True, **options)
-
-
-def wrap_emitter(emit: Callable[..., None], parameters: Sequence[object]) -> FunctionType:
-    """Return a function that Numba compiles to a `kernels.generated_kernel`."""
-
-    def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
-        data = context.make_array(signature.args[0])(context, builder, values[0]).data
-        emit(ir, cgutils, builder, data, values[1], *parameters)
-        return context.get_dummy_value()
-
-    body = intrinsic(lambda context, array, number: (numba.void(array, number), generate))
-    return FunctionType(_generated.__code__, {"__name__": __name__, "_body": body})
 
 
 def call_by_symbol(symbol: str, signature: str, result: Any, inlined: Any) -> Any:
@@ -139,11 +126,3 @@ def _to_numba(kind: Kind) -> Any:
         return number
     dimensions, layout, is_writable = details
     return types.Array(number, dimensions, layout, readonly=not is_writable)
-
-
-_body: Callable[..., None]
-"""Each generated kernel has its own."""
-
-
-def _generated(array: Any, number: int) -> None:
-    _body(array, number)  # noqa: F821

@@ -1,88 +1,86 @@
-"""Compiles, loads and calls a kernel with Numba's dispatcher.
+"""Compiles kernels to entries of `machine.compiled_cache`, and loads them from those.
 
-Numba's cache has no checksums, and damaged machine code crashes the process. It also writes into the
-installation, where its files outlive an uninstall. Numba therefore gets a temporary folder, whose files are
-one entry of `machine.compiled_cache`.
+Numba's own cache has no checksums, and damaged machine code crashes the process. It also writes into the
+installation, where its files outlive an uninstall. Only its serialization is therefore used.
 """
 
 # mypy: allow-untyped-calls
 from __future__ import annotations
 
-import io
+import ctypes
 import os
-import shutil
+import struct
 import sys
-import tempfile
-import uuid
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
-from pathlib import Path
 from types import FunctionType
 from typing import Any
-from zipfile import ZipFile
 
 import numba
-from llvmlite import binding
+from llvmlite import binding, ir
+from numba.core import cgutils, fastmathpass, serialize
+from numba.core.compiler import CompileResult
+from numba.core.compiler_lock import global_compiler_lock
+from numba.core.cpu_options import FastMathOptions
+from numba.core.registry import cpu_target
+from numba.core.runtime import rtsys
 
 from scenivid.imaging.jit.compiler import OPTIONS, parameter_types
 from scenivid.imaging.jit.signatures import Signature
 
 _RUNTIME_OPTIONS = ("NUMBA_CACHE_DIR", "NUMBA_NUM_THREADS")
 """They don't affect the code."""
+_TABLE_FUNCTION = ctypes.CFUNCTYPE(None, ctypes.c_char_p)
 
 
 class CompiledFunction:
     """A function's machine code for one signature. `call` releases the GIL, and converts floats to float32.
 
     Args:
-        entry: the `new_entry` of an earlier compilation; None to compile.
+        entry: what `serialize` returned after an earlier compilation; None to compile.
     """
 
     def __init__(self, function: FunctionType, signature: Signature, entry: bytes | None) -> None:
-        parameters = parameter_types(signature)
-        self.new_entry: bytes | None = None
-        """What to store in the cache, if the function was compiled rather than loaded."""
-        try:
-            with _temporary_folder(entry) as folder:
-                self.call = _create_caching_dispatcher(function, folder)
-                self.call.compile(parameters)
-                if self.call.stats.cache_misses:
-                    self.new_entry = _pack(folder)
-        except OSError:  # the temporary folder is full or read-only
-            self.call = numba.njit(function, nogil=True, **OPTIONS)
-            self.call.compile(parameters)
+        self.call: Any = numba.njit(function, nogil=True, **OPTIONS)
+        with global_compiler_lock:
+            if entry is None:
+                self.call.compile(parameter_types(signature))
+            else:
+                rtsys.initialize(self.call.targetctx)  # the allocator of arrays
+                self.call.add_overload(CompileResult._rebuild(self.call.targetctx, *serialize.loads(entry)))
         self.call.disable_compile()  # or it would compile again for an array in Fortran order
-        compiled = self.call.overloads[parameters]
-        self.address: int = compiled.library.get_pointer_to_function(compiled.fndesc.llvm_func_name)
-        self.return_type = compiled.signature.return_type
+        (self._result,) = self.call.overloads.values()
+        self.address: int = self._result.library.get_pointer_to_function(self._result.fndesc.llvm_func_name)
+        self.return_type = self._result.signature.return_type
+
+    def serialize(self) -> bytes:
+        assert not self._result.library.has_dynamic_globals, "a kernel holds an address of this process"
+        return bytes(serialize.dumps(self._result._reduce()))
 
 
-@dataclass(frozen=True)
-class CacheLocator:
-    """Tells Numba where a function is cached; see NUMBA_CACHE_LOCATOR_CLASSES in its manual.
+class GeneratedFunction:
+    """The machine code of a `kernels.generated_kernel`. A call releases the GIL.
 
-    The name of the entry identifies the source, so the file's time and the line number are left out.
+    It is a C function, since Numba's wrapper for Python takes longer to compile than most of these bodies.
     """
 
-    folder: Path
+    def __init__(self, symbol: str, emit: Callable[..., None], entry: bytes | None) -> None:
+        with global_compiler_lock:
+            codegen = cpu_target.target_context.codegen()
+            if entry is None:
+                self._library = codegen.create_library(symbol)
+                self._library.enable_object_caching()
+                self._library.add_ir_module(_emit_module(self._library, symbol, emit))
+            else:
+                self._library = codegen.unserialize_library(serialize.loads(entry))
+            self._function = _TABLE_FUNCTION(self._library.get_pointer_to_function(symbol))
 
-    @classmethod
-    def from_function(cls, function: Any, _file: str) -> CacheLocator:
-        return cls(function.cache_folder)
+    def __call__(self, *integers: int) -> None:
+        self._function(struct.pack(f"{len(integers)}N", *integers))
 
-    def ensure_cache_path(self) -> None:
-        self.folder.mkdir(mode=0o700, exist_ok=True)
-
-    def get_cache_path(self) -> str:
-        return str(self.folder)
-
-    def get_source_stamp(self) -> None:
-        return None
-
-    def get_disambiguator(self) -> str:
-        return "0"
+    def serialize(self) -> bytes:
+        return bytes(serialize.dumps(self._library.serialize_using_object_code()))
 
 
 def describe_compiler() -> object:
@@ -103,33 +101,12 @@ def _describe_host() -> tuple[str, str, str]:
     return binding.get_process_triple(), binding.get_host_cpu_name(), features
 
 
-def _create_caching_dispatcher(function: FunctionType, folder: Path) -> Any:
-    vars(function)["cache_folder"] = folder
-    config: Any = numba.config
-    default = config.CACHE_LOCATOR_CLASSES
-    config.CACHE_LOCATOR_CLASSES = f"{__name__}.{CacheLocator.__name__}"
-    try:
-        return numba.njit(function, nogil=True, cache=True, **OPTIONS)
-    finally:
-        config.CACHE_LOCATOR_CLASSES = default  # a host application may use Numba too
-
-
-@contextmanager
-def _temporary_folder(entry: bytes | None) -> Iterator[Path]:
-    """Unpack an entry. Without one, Numba creates the folder last, so a killed worker leaves none behind."""
-    folder = Path(tempfile.gettempdir(), f"scenivid-{uuid.uuid4().hex}")
-    try:
-        if entry is not None:
-            folder.mkdir(mode=0o700)
-            with ZipFile(io.BytesIO(entry)) as archive:
-                archive.extractall(folder)
-        yield folder
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-
-
-def _pack(folder: Path) -> bytes:
-    with ZipFile(content := io.BytesIO(), "w") as archive:
-        for file in folder.iterdir():
-            archive.write(file, file.name)
-    return content.getvalue()
+def _emit_module(library: Any, symbol: str, emit: Callable[..., None]) -> Any:
+    module = library.create_ir_module(symbol)
+    function = ir.Function(module, ir.FunctionType(ir.VoidType(), [cgutils.intp_t.as_pointer()]), symbol)
+    function.attributes.add("nounwind")
+    builder = ir.IRBuilder(function.append_basic_block())
+    emit(ir, cgutils, builder, *function.args)
+    builder.ret_void()
+    fastmathpass.rewrite_module(module, FastMathOptions(OPTIONS["fastmath"]))
+    return module

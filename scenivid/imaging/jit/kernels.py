@@ -24,14 +24,13 @@ from scenivid.imaging.jit.signatures import Signature, kind_of
 from scenivid.machine.compiled_cache import entry_name, file_checksum, kernel_cache
 
 if TYPE_CHECKING:
-    from scenivid.imaging.jit.dispatcher import CompiledFunction
+    from scenivid.imaging.jit.dispatcher import CompiledFunction, GeneratedFunction
 
+_Code = TypeVar("_Code", "CompiledFunction", "GeneratedFunction")
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 _Values = TypeVar("_Values", bound=Any)
 _COMPILER_FILES = ("kernels.py", "compiler.py", "dispatcher.py")
 """They determine how every kernel is compiled and stored."""
-_NAME_DIGITS = 10
-"""Of the hash that makes a kernel's symbol unique. It is also in file names, whose length Windows limits."""
 compile_listeners: list[Callable[[str], None]] = []
 """Each is called with the full name of a kernel before that is compiled into the cache."""
 _LOADING = threading.RLock()
@@ -99,29 +98,20 @@ class _Kernel(_Helper):
         """Load or compile the code for these argument types."""
         with _LOADING:
             if signature not in self._loaded:
-                if problem := compiler_problem():
-                    raise ConfigError(problem)
                 self.link()
                 self._loaded[signature] = self._load_or_compile(signature)
             return self._loaded[signature]
 
     def _load_or_compile(self, signature: Signature) -> CompiledFunction:
-        from scenivid.imaging.jit.dispatcher import CompiledFunction, describe_compiler
+        from scenivid.imaging.jit.dispatcher import CompiledFunction
 
-        place = self.__module__, self._function.__name__  # Numba names its files so, and imports the module
-        name = entry_name(describe_compiler(), _own_digest(), place, self.digest, signature)
-        function = self._translate()
-        function.__qualname__ += f"_{name[:_NAME_DIGITS]}"
-        stored = kernel_cache()
-        with contextlib.ExitStack() as stack:
-            if (entry := stored.read(name)) is None:
-                is_kept = stack.enter_context(_compiling(name))
-                if (entry := stored.read(name)) is None:
-                    self._report(is_kept)
-            compiled = CompiledFunction(function, signature, entry)
-            if compiled.new_entry is not None:
-                stored.write(name, compiled.new_entry)
-        return compiled
+        def build(name: str, entry: bytes | None) -> CompiledFunction:
+            function = self._translate()
+            function.__qualname__ += f"_{name}"  # for a unique symbol
+            return CompiledFunction(function, signature, entry)
+
+        place = self.__module__, self._function.__name__  # Numba imports the module when it loads the code
+        return _load_cached((place, self.digest, signature), build, self._report)
 
     def _report(self, is_kept: bool) -> None:
         _announce(is_kept)
@@ -159,35 +149,6 @@ class _Subroutine(_Helper):
         return f"scenivid_{self.digest}"
 
 
-class _Generated(_Kernel):
-    """A kernel whose body a function emits as LLVM instructions."""
-
-    def __init__(self, emit: Callable[..., None], parameters: tuple[object, ...]) -> None:
-        super().__init__(emit)
-        self._parameters = parameters
-
-    @cached_property
-    def digest(self) -> str:
-        return entry_name(
-            file_checksum(self._function.__code__.co_filename), self._function.__name__, self._parameters
-        )
-
-    def __call__(self, *arguments: Any) -> Any:
-        return self._call(*arguments)
-
-    @cached_property
-    def _call(self) -> Any:
-        return self.load((kind_of(np.empty(1, np.uintp)), kind_of(0))).call
-
-    def _report(self, is_kept: bool) -> None:
-        """This is too quick for a message or for workers."""
-
-    def _translate(self) -> FunctionType:
-        from scenivid.imaging.jit.compiler import wrap_emitter
-
-        return wrap_emitter(self._function, self._parameters)
-
-
 def compiler_problem() -> str | None:
     """Why kernels can't be compiled, with the remedy; None if they can."""
     from numba.core import config
@@ -203,14 +164,20 @@ def kernel(function: _Function) -> _Function:
 
 
 def generated_kernel(emit: Callable[..., None], *parameters: object) -> Callable[..., None]:
-    """Return a kernel of a `uintp` vector and an integer, whose body `emit` writes.
+    """Load or compile a kernel of unsigned integers, whose body `emit` writes.
 
     Args:
-        emit: takes the modules `llvmlite.ir` and `numba.core.cgutils`, a builder, a pointer to the array's
-            data, the integer and `parameters`.
+        emit: takes the modules `llvmlite.ir` and `numba.core.cgutils`, a builder, a pointer to the integers,
+            and `parameters`.
         parameters: values whose `repr` identifies the kernel in the cache, together with the file of `emit`.
     """
-    return _Generated(emit, parameters)
+    from scenivid.imaging.jit.dispatcher import GeneratedFunction
+
+    def build(name: str, entry: bytes | None) -> GeneratedFunction:
+        return GeneratedFunction(f"scenivid_{name}", lambda *tools: emit(*tools, *parameters), entry)
+
+    identity = file_checksum(emit.__code__.co_filename), emit.__name__, parameters
+    return _load_cached(identity, build, lambda is_kept: None)  # too quick for a message or for workers
 
 
 def helper(function: _Function) -> _Function:
@@ -292,6 +259,32 @@ def lerp4(pixels: Any, start: int, axes: tuple[tuple[int, Any], ...]) -> Any:
         return pixels[start : start + 4]
     step, share = axes[-1]
     return lerp(lerp4(pixels, start, axes[:-1]), lerp4(pixels, start + step, axes[:-1]), share)
+
+
+def _load_cached(
+    identity: object, build: Callable[[str, bytes | None], _Code], report: Callable[[bool], None]
+) -> _Code:
+    """Load a kernel from the cache, or compile it into that.
+
+    Args:
+        build: takes the name of the entry, and its content or None.
+        report: is called before compiling, with whether the result can be kept.
+    """
+    from scenivid.imaging.jit.dispatcher import describe_compiler
+
+    if problem := compiler_problem():
+        raise ConfigError(problem)
+    name = entry_name(describe_compiler(), _own_digest(), identity)
+    stored = kernel_cache()
+    with _LOADING, contextlib.ExitStack() as stack:
+        if (entry := stored.read(name)) is None:
+            is_kept = stack.enter_context(_compiling(name))
+            if (entry := stored.read(name)) is None:
+                report(is_kept)
+        code = build(name, entry)
+        if entry is None:
+            stored.write(name, code.serialize())
+    return code
 
 
 @contextlib.contextmanager

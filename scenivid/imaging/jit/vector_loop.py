@@ -47,8 +47,6 @@ class VectorLoop:
             else:
                 sizes.append(_NUMBER)
                 numbers.append(one)
-        if (pattern := tuple(sizes)) not in self._kernels:
-            self._kernels[pattern] = vector_kernel(_emit, *self._program, pattern)
         packed = np.array(numbers, np.float32)
         table = [address(packed), *map(address, images)]
         for result in results:
@@ -59,7 +57,13 @@ class VectorLoop:
         plans = [plan_columns(width, columns) for _, columns in smaller]
         for shape, plan in zip(smaller, plans, strict=True):
             table += *shape, address(plan)
-        self._kernels[pattern](*table)
+        self.load(tuple(sizes))(*table)
+
+    def load(self, pattern: tuple[int, ...]) -> Callable[..., None]:
+        """Load or compile the kernel. The pattern has the index of each argument's size."""
+        if pattern not in self._kernels:
+            self._kernels[pattern] = vector_kernel(_emit, *self._program, pattern)
+        return self._kernels[pattern]
 
 
 def can_overwrite(image: Array) -> bool:

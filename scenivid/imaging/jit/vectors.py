@@ -40,8 +40,7 @@ _EXP_LIMIT = 32.0
 @cache
 def vector_kernel(emit: Callable[..., None], *parameters: object) -> Callable[..., None]:
     """Return a kernel of integers and addresses, whose body `emit(Vectors, *parameters)` writes."""
-    compiled = generated_kernel(_emit, _Emitter(emit), *parameters)
-    return lambda *arguments: compiled(np.array(arguments, np.uintp), len(arguments))
+    return generated_kernel(_emit, _Emitter(emit), *parameters)
 
 
 def address(array: Array) -> int:
@@ -326,7 +325,5 @@ class _Emitter:
         return repr((self.emit.__name__, file_checksum(self.emit.__code__.co_filename), LANES))
 
 
-def _emit(
-    ir: Any, cgutils: Any, builder: Any, table: Any, _length: Any, emitter: _Emitter, *parameters: object
-) -> None:
+def _emit(ir: Any, cgutils: Any, builder: Any, table: Any, emitter: _Emitter, *parameters: object) -> None:
     emitter.emit(Vectors(ir, cgutils, builder, table), *parameters)

@@ -6,7 +6,6 @@ import sys
 import tempfile
 import tracemalloc
 
-import numba
 import numpy as np
 import pytest
 from systems import windows_lacks
@@ -210,27 +209,29 @@ def test_an_entry_with_one_wrong_bit_is_compiled_again(compiled, tmp_path, place
     assert compiled == [True, True]
 
 
-def test_a_kernel_is_loaded_from_the_users_cache_and_leaves_no_other_files(compiled, tmp_path, monkeypatch):
+def test_a_kernel_is_loaded_from_the_users_cache_without_a_temporary_folder(compiled, tmp_path, monkeypatch):
     monkeypatch.delenv("NUMBA_CACHE_DIR")
-    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    first, second = (kernel(_tenth.__wrapped__).load("f4,") for _ in range(2))
-    assert first.new_entry and second.new_entry is None
-    assert [path.name for path in tmp_path.iterdir()] == ["home"]
-    assert len(list(tmp_path.glob("home/compiled/kernels/*"))) == 1
-    assert not numba.config.CACHE_LOCATOR_CLASSES
-
-
-def test_kernels_run_without_a_temporary_folder(compiled, tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
     load_and_call()
+    load_and_call()
+    assert compiled == [True]
+    assert [path.name for path in tmp_path.iterdir()] == ["home"]
+    assert len(list(tmp_path.glob("home/compiled/kernels/*"))) == 1
 
 
-def test_a_generated_kernel_runs_what_is_emitted():
-    def emit(ir, cgutils, builder, data, number):
-        builder.store(number, data)
+def test_a_generated_kernel_is_emitted_once_for_each_set_of_parameters(compiled):
+    emitted = []
 
-    kernels.generated_kernel(emit)(table := np.zeros(1, np.uintp), 7)
-    assert table == 7
+    def emit(ir, cgutils, builder, table, slot):
+        emitted.append(slot)
+        value = builder.load(builder.gep(table, [cgutils.intp_t(slot)]))
+        builder.store(value, builder.inttoptr(builder.load(table), table.type))
+
+    out = np.zeros(1, np.uintp)
+    for slot in 1, 2, 1:
+        kernels.generated_kernel(emit, slot)(out.ctypes.data, 10, np.intp(20))
+        assert out == 10 * slot
+    assert emitted == [1, 2]
 
 
 @kernel
