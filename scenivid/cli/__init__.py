@@ -18,6 +18,7 @@ from scenivid.cli.config import read_defaults
 from scenivid.cli.stopping import GRACE_S, NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
 from scenivid.errors import Cancelled, one_line
+from scenivid.machine.child_environment import ONE_BLAS_THREAD
 from scenivid.machine.lazy import explain_import_error
 from scenivid.machine.signals import INTERRUPTED, cancellable
 
@@ -46,8 +47,6 @@ _COMPLETION = "_SCENIVID_COMPLETE"
 _TRAINING_SPIN = "10000"
 """Spins of an idle OpenMP thread before it sleeps. A training step has thousands of small operations, and
 waking a thread for each makes two cores slower than one."""
-_BLAS_SPIN = "18"
-"""Idle OpenBLAS threads spin for 2¹⁸ cycles. The default, 2²⁸, wastes 0.1 s on each core at every import."""
 _STOPPED = f"stopped; {NOTHING_LEFT}"
 
 
@@ -142,7 +141,8 @@ def _limit_spinning(is_training: bool) -> None:
     if is_training and "OMP_WAIT_POLICY" not in os.environ:
         os.environ.setdefault("GOMP_SPINCOUNT", _TRAINING_SPIN)
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
-    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPIN)
+    for name, value in ONE_BLAS_THREAD.items():
+        os.environ.setdefault(name, value)
 
 
 def _is_file(word: str) -> bool:

@@ -13,6 +13,7 @@ from scenivid.cluster.pool import Message, Task, Worker, WorkerContext, run_task
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled
 from scenivid.machine import cores
+from scenivid.machine.child_environment import thread_variables
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.machine.signals import cancellable, ignore_keyboard_signals
@@ -35,7 +36,7 @@ class ProcessProvider:
         self._wake_reader, self._wake_writer = _multiprocessing.Pipe(duplex=False)
 
     def spawn(self, slot: int) -> Worker:
-        environment = {"OMP_NUM_THREADS": str(self._cores)}
+        environment = thread_variables(self._cores)
         if self._gpus > 1:
             visible, gpu = os.environ.get("CUDA_VISIBLE_DEVICES", "").split(","), slot % self._gpus
             environment["CUDA_VISIBLE_DEVICES"] = visible[gpu] if len(visible) >= self._gpus else str(gpu)

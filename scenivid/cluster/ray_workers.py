@@ -21,6 +21,7 @@ from scenivid.cluster.processes import auto_worker_count
 from scenivid.cluster.ray_actor import PendingWorker, RayWorker, size_of
 from scenivid.errors import Cancelled, ConfigError, ScenividError, count_noun
 from scenivid.machine import cores
+from scenivid.machine.child_environment import thread_variables
 from scenivid.machine.lazy import optional_import
 
 _WAIT_TIMEOUT_S = 0.3
@@ -147,7 +148,7 @@ class RayProvider:
             "num_cpus": 1,
             "num_gpus": 1 if gpus else 0,
             "scheduling_strategy": "SPREAD",
-            "runtime_env": {"env_vars": {"OMP_NUM_THREADS": str(threads)}},
+            "runtime_env": {"env_vars": thread_variables(threads)},
         }
 
     def _wait_for_start(self, requested: Sequence[PendingWorker]) -> list[RayWorker]:

@@ -260,7 +260,7 @@ def test_nodes_without_cores_are_no_workers(ray: FakeRay, tmp_path: Path) -> Non
     ray.machines = [_node(0), _node(4), _node(8)]
     with WorkerPool(RayProvider("192.0.2.1:6379", "auto", "cpu", [], tmp_path)) as pool:
         assert pool.size == 2
-    assert ray.actors[0].options["runtime_env"] == {"env_vars": {"OMP_NUM_THREADS": "4"}}
+    assert ray.actors[0].options["runtime_env"]["env_vars"]["OMP_NUM_THREADS"] == "4"
 
 
 def test_unshared_storage_is_reported_before_any_work(

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import IO, Any, Protocol
 
 from scenivid.machine import atomic, locks
+from scenivid.machine.child_environment import child_environment
 from scenivid.machine.signals import cancellable, exit_immediately
 
 _EXIT_TIMEOUT_S = 2.0
@@ -70,14 +71,12 @@ def close_input(process: subprocess.Popen[bytes] | None) -> None:
 
 def start_process(module: str, arguments: Sequence[str], stdout: IO[bytes] | int) -> subprocess.Popen[bytes]:
     """Run a module of this package, with pipes for stdin and stderr."""
-    package = str(Path(__file__).resolve().parents[3])
-    paths = [package, *filter(None, [os.environ.get("PYTHONPATH")])]
     return subprocess.Popen(
         [sys.executable, "-m", module, *arguments],
         stdin=subprocess.PIPE,
         stdout=stdout,
         stderr=subprocess.PIPE,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
+        env=child_environment(),
         start_new_session=True,  # Ctrl-C is for the server, which then stops its children
         creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),  # the same on Windows
     )
