@@ -64,7 +64,7 @@ ONLY_IN = {
 def _imports(path: Path) -> set[str]:
     """Full names of what a file imports, wherever in it; for `from scenivid.x import y` also scenivid.x.y."""
     found: set[str] = set()
-    for node in ast.walk(ast.parse(path.read_text())):
+    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
         if isinstance(node, ast.Import):
             found |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom):

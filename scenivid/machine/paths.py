@@ -165,9 +165,12 @@ def _ensure_home() -> None:
     try:
         Path.home()
     except RuntimeError:
-        home = Path(tempfile.gettempdir()) / f"home-of-{os.getuid()}"
-        if home.exists() and home.stat().st_uid != os.getuid():
-            raise ConfigError(
-                f"there is no home directory, and {home} belongs to another user: set HOME"
-            ) from None
-        os.environ["HOME"] = str(home)  # torch and other libraries read it too
+        if sys.platform == "win32":  # where each user has a temporary folder
+            os.environ["USERPROFILE"] = tempfile.gettempdir()
+        else:
+            home = Path(tempfile.gettempdir()) / f"home-of-{os.getuid()}"
+            if home.exists() and home.stat().st_uid != os.getuid():
+                raise ConfigError(
+                    f"there is no home directory, and {home} belongs to another user: set HOME"
+                ) from None
+            os.environ["HOME"] = str(home)  # torch and other libraries read it too

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 import pytest
 from fake_jobs import fake_engine, frames, video
-from systems import needs_fifos
+from systems import IS_WINDOWS, needs_fifos
 
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.engine import StylizeSettings
@@ -38,7 +38,7 @@ def shots(tmp_path: Path) -> Path:
 
 def test_names_are_mirrored_and_other_files_are_skipped(shots: Path, tmp_path: Path) -> None:
     jobs = find_jobs(shots, tmp_path / "out", SETTINGS)
-    assert [str(job.output.relative_to(tmp_path / "out")) for job in jobs] == [
+    assert [job.output.relative_to(tmp_path / "out").as_posix() for job in jobs] == [
         "a.mp4", "bad.mp4", "deep/b.mp4", "frames",
     ]  # fmt: skip
 
@@ -95,11 +95,11 @@ def test_nested_image_sequences_are_all_done_also_after_a_repair(tmp_path: Path)
     assert {r.source.name: r.status for r in run_jobs(jobs)} == {"outer": "failed", "inner": "done"}
     frames(source / "outer", "2.png")
     assert {r.source.name: r.status for r in run_jobs(jobs)} == {"outer": "done", "inner": "skipped"}
-    shown = sorted(str(path.relative_to(out)) for path in out.rglob("*.png"))
+    shown = sorted(path.relative_to(out).as_posix() for path in out.rglob("*.png"))
     assert shown == ["outer/1.png", "outer/2.png", "outer/inner/1.png"]
     again = find_jobs(source, out, replace(SETTINGS, overwrite=True))
     assert {r.source.name: r.status for r in run_jobs(again)} == {"outer": "done", "inner": "done"}
-    assert sorted(str(path.relative_to(out)) for path in out.rglob("*.png")) == shown
+    assert sorted(path.relative_to(out).as_posix() for path in out.rglob("*.png")) == shown
 
 
 def test_frames_in_the_root_and_below_it_are_all_done(tmp_path: Path) -> None:
@@ -109,7 +109,10 @@ def test_frames_in_the_root_and_below_it_are_all_done(tmp_path: Path) -> None:
     for expected in ("done", "skipped"):
         results = list(run_jobs(find_jobs(source, out, SETTINGS)))
         assert [result.status for result in results] == [expected] * 2, results
-    assert sorted(str(path.relative_to(out)) for path in out.rglob("*.png")) == ["1.png", "shot.01/1.png"]
+    assert sorted(path.relative_to(out).as_posix() for path in out.rglob("*.png")) == [
+        "1.png",
+        "shot.01/1.png",
+    ]
 
 
 def test_names_never_collide_and_every_source_has_its_result(
@@ -117,7 +120,8 @@ def test_names_never_collide_and_every_source_has_its_result(
 ) -> None:
     ran = fake_engine(monkeypatch)
     source, out = tmp_path / "in", tmp_path / "out"
-    names = ["a.avi", "a.mp4", "a.avi.mp4", "a.flv", "a.AVI", "b.avi", "c.avi", "c.mp4/d.mp4"]
+    names = ["a.avi", "a.mp4", "a.avi.mp4", "a.flv", "b.avi", "c.avi", "c.mp4/d.mp4"]
+    names += [] if IS_WINDOWS else ["a.AVI"]  # the same file there
     for name in names:
         (source / name).parent.mkdir(parents=True, exist_ok=True)
         (source / name).write_text(name)
@@ -127,7 +131,7 @@ def test_names_never_collide_and_every_source_has_its_result(
     assert len({result.output for result in results}) == len(names)
     for result in results:  # nothing was written over
         assert result.output.read_text() == str(result.source)
-    by_source = {result.source.name: str(result.output.relative_to(out)) for result in results}
+    by_source = {result.source.name: result.output.relative_to(out).as_posix() for result in results}
     assert by_source["a.mp4"] == "a.mp4" and by_source["a.avi.mp4"] == "a.avi.mp4"
     assert by_source["b.avi"] == "b.mp4"
     assert {result.status for result in run_jobs(find_jobs(source, out, SETTINGS))} == {"skipped"}

@@ -52,7 +52,7 @@ def write_animation(
 
 
 def names(jobs: list[Any], root: Path) -> list[str]:
-    return [str(job.output.relative_to(root)) for job in jobs]
+    return [job.output.relative_to(root).as_posix() for job in jobs]
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,8 @@ SETTINGS = StylizeSettings(style="none", device="cpu")
 def outputs(source: Path, passed_over: list[SkippedPath] | None = None) -> list[str]:
     out = source.parent / "out"
     return [
-        str(job.output.relative_to(out)) for job in find_jobs(source, out, SETTINGS, passed_over=passed_over)
+        job.output.relative_to(out).as_posix()
+        for job in find_jobs(source, out, SETTINGS, passed_over=passed_over)
     ]
 
 

@@ -181,4 +181,4 @@ def test_no_filter_is_used_whose_result_depends_on_memory_alignment() -> None:
     packages = [package / room for room in ("motion", "stages", "effects", "styles", "engine")]
     files = [path for room in packages for path in room.rglob("*.py")]
     inexact = re.compile(r"\bcv2?\.(magnitude|cartToPolar|phase|polarToCart)\(")  # seen with OpenCV 5 and IPP
-    assert [path.name for path in files if inexact.search(path.read_text())] == []
+    assert [path.name for path in files if inexact.search(path.read_text("utf-8"))] == []

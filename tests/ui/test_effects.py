@@ -60,7 +60,8 @@ def test_a_job_carries_the_effects_and_keeps_its_uploads(client, service, video,
     effects = {"sky": sky, "glow": 0, "faces": "anime", "face_strength": 0.5, "only": "people", "mask": mask}
     job, settings = finished(client, children, source=video, **effects)
     assert effects.items() <= job["settings"].items()
-    assert job["command"].endswith(
+    command = job["command"].replace('"', "'")  # Windows has double quotes
+    assert command.endswith(
         "--sky 'my sky.png' --glow 0 --faces anime --face-strength 0.5 --only people --mask matte.png"
     )
     client.post("/api/disk/free", json={})

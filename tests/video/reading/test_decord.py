@@ -50,7 +50,7 @@ def child(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, text: str) -> None:
 
 
 def patch_child(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, old: str, new: str) -> None:
-    text = Path(decord_child.__file__).read_text()
+    text = Path(decord_child.__file__).read_text("utf-8")
     assert old in text
     child(tmp_path, monkeypatch, text.replace(old, new))
 
@@ -183,7 +183,7 @@ def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
     assert (actual.float() - exact.float()).abs().mean() < 2
     patch_child(tmp_path, monkeypatch, "shared.write(pixels)", "shared.write(pixels[..., ::-1].tobytes())")
     for text in (
-        Path(decord_child.__file__).read_text(),
+        Path(decord_child.__file__).read_text("utf-8"),
         "import sys; sys.exit(3)",
     ):  # other colours; a crash
         child(tmp_path, monkeypatch, text)
