@@ -115,7 +115,7 @@ def open_pipe(path: Path) -> Iterator[IO[bytes]]:
         yield sys.stdin.buffer
         return
     # POSIX would wait for a writer, maybe for ever. On Windows, the writer has created the pipe.
-    flags = os.O_BINARY if sys.platform == "win32" else os.O_NONBLOCK
+    flags = 0 if sys.platform == "win32" else os.O_NONBLOCK
     try:
         descriptor = os.open(path, os.O_RDONLY | flags)
     except OSError as exc:

@@ -112,7 +112,7 @@ def test_a_job_with_other_objects_or_names_updates_the_last_result(client, sourc
     render(client, source)
     job = render(client, source, object=["5%,5%@6f:only"])
     assert children.settings().object == ("5%,5%@0.250000:only",) and children.settings().update
-    assert "--object 5%,5%@0.250000:only" in job["command"]
+    assert "--object 5%,5%@0.250000:only" in job["command"].replace('"', "")
     render(client, source)
     render(client, source, faces="anime", style="anime", character=["5%,5%:is=other"])
     assert [values["updates"] for values in children.values] == [False, True, True, True]
