@@ -95,6 +95,12 @@ def own_home(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 @pytest.fixture
+def exact_probabilities(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The people parser isn't rounded to 8 bits on the CPU, as it isn't on CUDA."""
+    monkeypatch.setattr("scenivid.perception.people_parser.recall_probabilities", lambda _, __, run: run())
+
+
+@pytest.fixture
 def short_learning(monkeypatch: pytest.MonkeyPatch) -> None:
     """`styles learn` takes a few steps on small crops."""
     from scenivid.training.learn import recipe
@@ -159,6 +165,13 @@ def _restore_process() -> Iterator[None]:
     logging.getLogger("scenivid").setLevel(logging.NOTSET)
     if accelerate := sys.modules.get("accelerate.state"):
         accelerate.AcceleratorState._reset_state(True)  # there is no public way
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _store_no_analyses() -> Iterator[None]:
+    """Many tests replace a network, whose results must not be stored. test_analysis.py turns the store on."""
+    with patch("scenivid.engine.analysis.use_store", nullcontext):
+        yield
 
 
 @pytest.fixture(autouse=True)

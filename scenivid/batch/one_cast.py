@@ -24,6 +24,7 @@ from scenivid.batch.job_spec import BatchInputs, Job, JobLock
 from scenivid.batch.records import FACES_FOLDER
 from scenivid.cluster.pool import InlinePool, Task, WorkerContext, WorkerPool
 from scenivid.effects.layers import face_models
+from scenivid.engine.analysis import reuse_analysis
 from scenivid.engine.build import plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.casting import open_surveyor
@@ -316,7 +317,8 @@ def _survey_source(context: WorkerContext, source: _Source, lock: JobLock) -> So
         with open_video(source.path, how=settings.reading) as reader:
             request = Request(settings, (reader.info.height, reader.info.width), model_cache=context.cache)
         surveyor = open_surveyor(reader, request, plan_on_host(request), _load_models(settings))
-        return select_views(surveyor.list_people(source.views_file, read_key(source.path)))
+        with reuse_analysis(source.path):
+            return select_views(surveyor.list_people(source.views_file, read_key(source.path)))
 
 
 def _load_models(settings: StylizeSettings) -> PeopleModels:

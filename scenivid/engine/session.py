@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.settings import EFFECTS
+from scenivid.engine.analysis import reuse_analysis
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.clip_supply import ClipSupply, count_frames
@@ -75,6 +76,7 @@ class Session:
         self.frames_copied = 0
         replaces = earlier is not None and earlier.state is not None
         with frame_memory(), ExitStack() as stack:
+            stack.enter_context(reuse_analysis(source))
             files = OpenFiles(source, output, settings, journal, stylizer, cache, replaces, stack)
             reader, self.writer = files.reader, files.writer
             self._colour, self._format = files.colour, files.format

@@ -1,4 +1,4 @@
-"""Keeps compiled models, kernels, lists of cuts and mattes on disk.
+"""Keeps compiled models, kernels, and the analyses, cuts and mattes of sources on disk.
 
 An entry that is damaged, unreadable or can't be written counts as missing, which costs only time.
 """
@@ -9,9 +9,11 @@ import hashlib
 import os
 import sys
 import threading
+import time
 import zlib
 from contextlib import suppress
 from dataclasses import dataclass
+from math import inf
 from pathlib import Path
 
 from scenivid.errors import ScenividError
@@ -25,6 +27,10 @@ _MAX_CUT_BYTES = 128 << 10
 """The same for cuts: a few thousand lists, so that trimming the folder stays quick."""
 _MAX_MATTE_BYTES = 1 << 30
 """The same for mattes: a few hours of video."""
+_MAX_ANALYSIS_BYTES = 2 << 30
+"""The same for analyses: about a quarter of an hour of video with people."""
+_FOOTAGE_KEPT_S = 30 * 86400
+"""Time after its last use at which an entry that is derived from footage expires."""
 _MAX_UNSAVED_BYTES = 256 << 20
 """Limit of the entries that stay in memory because they can't be written: about an hour of mattes."""
 _SMALL_FILE_BYTES = 1 << 20
@@ -48,6 +54,7 @@ class CompiledCache:
     """Whether entries are written only to a folder that is closed to other users."""
     keeps_unsaved: bool = False
     """Whether entries that can't be written stay in memory, because this process will need them again."""
+    max_age_s: float = inf
 
     def read(self, name: str) -> bytes | None:
         """The content of an entry; None unless it is intact, because damaged code would crash the process."""
@@ -80,6 +87,18 @@ class CompiledCache:
                 return folder
         return None
 
+    def trim(self) -> None:
+        """Delete the entries that have expired, and the least recently used ones beyond the limit."""
+        for folder in self.folders:
+            with suppress(OSError):  # another process may be trimming, too
+                _trim(folder, self.max_bytes, time.time() - self.max_age_s)
+
+    def delete(self, prefix: str) -> None:
+        """Delete the entries whose names begin with a prefix."""
+        for folder in self.folders:
+            for entry in folder.glob(f"{prefix}*"):
+                atomic.discard(entry)
+
     def _save(self, name: str, content: bytes) -> bool:
         if (folder := self.find_writable_folder()) is None:
             return False
@@ -92,8 +111,7 @@ class CompiledCache:
                 atomic.discard(part)
         except (OSError, ScenividError):
             return False
-        with suppress(OSError):  # another process may be trimming, too
-            _trim(folder, self.max_bytes)
+        self.trim()
         return True
 
 
@@ -109,14 +127,21 @@ def kernel_cache() -> CompiledCache:
     return CompiledCache((*first, *_user_folders("kernels")), _MAX_BYTES, is_private=False)
 
 
+def analysis_cache() -> CompiledCache:
+    """The folder of the sources' `ResultStore` files."""
+    return CompiledCache(_user_folders("analyses"), _MAX_ANALYSIS_BYTES, max_age_s=_FOOTAGE_KEPT_S)
+
+
 def cut_cache() -> CompiledCache:
     """The cache of the sources' cuts."""
-    return CompiledCache(_user_folders("cuts"), _MAX_CUT_BYTES)
+    return CompiledCache(_user_folders("cuts"), _MAX_CUT_BYTES, max_age_s=_FOOTAGE_KEPT_S)
 
 
 def matte_cache() -> CompiledCache:
     """The cache of the mattes of `--object`."""
-    return CompiledCache(_user_folders("mattes"), _MAX_MATTE_BYTES, keeps_unsaved=True)
+    return CompiledCache(
+        _user_folders("mattes"), _MAX_MATTE_BYTES, keeps_unsaved=True, max_age_s=_FOOTAGE_KEPT_S
+    )
 
 
 def entry_name(*inputs: object) -> str:
@@ -173,9 +198,10 @@ def _checksum(name: str, content: bytes) -> bytes:
     return zlib.crc32(content, zlib.crc32(name.encode())).to_bytes(_CHECKSUM_BYTES)
 
 
-def _trim(folder: Path, max_bytes: int) -> None:
+def _trim(folder: Path, max_bytes: int, oldest_s: float) -> None:
     total = 0
     for entry in sorted(os.scandir(folder), key=lambda entry: -entry.stat().st_mtime_ns):
         total += entry.stat().st_size
-        if total > max_bytes:
-            Path(entry).unlink()
+        if total > max_bytes or entry.stat().st_mtime < oldest_s:
+            with suppress(OSError):  # on Windows, an open one stays
+                Path(entry).unlink()

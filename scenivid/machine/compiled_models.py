@@ -33,7 +33,7 @@ def compile_cached(
         parameters: all else that does, such as the size of its input.
     """
     stored = model_cache()
-    name = entry_name(_describe_target(), settings, [file_checksum(file) for file in files], parameters)
+    name = identify_model(files, settings, *parameters)
     if content := stored.read(name):
         with suppress(RuntimeError):
             return core().import_model(io.BytesIO(content), "CPU", settings)
@@ -42,6 +42,11 @@ def compile_cached(
         compiled.export_model(stream)
         stored.write(name, stream.getvalue())
     return compiled
+
+
+def identify_model(files: Sequence[Path], *parameters: object) -> str:
+    """Name a model on this processor; the arguments are as in `compile_cached`."""
+    return entry_name(_describe_target(), [file_checksum(file) for file in files], parameters)
 
 
 @cache

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections import deque
 from collections.abc import Generator, Iterator
+from contextvars import copy_context
 from typing import Generic, TypeVar
 
 T = TypeVar("T")
@@ -21,7 +22,7 @@ class ReadAhead(Generic[T]):
     """
 
     def __init__(self, source: Generator[T, None, None], depth: int, name: str = "read-ahead") -> None:
-        """The thread's name is "scenivid-" followed by `name`."""
+        """The thread's name is "scenivid-" followed by `name`. It inherits the context variables."""
         self._source = source
         self._depth = depth
         self._items: deque[T] = deque()
@@ -29,7 +30,9 @@ class ReadAhead(Generic[T]):
         self._closed = False
         self._done = False
         self._error: BaseException | None = None
-        self._thread = threading.Thread(target=self._run, name=f"scenivid-{name}", daemon=True)
+        self._thread = threading.Thread(
+            target=copy_context().run, args=[self._run], name=f"scenivid-{name}", daemon=True
+        )
         self._thread.start()
 
     def __iter__(self) -> Iterator[T]:

@@ -14,11 +14,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.machine.compiled_models import compile_cached
+from scenivid.machine.compiled_models import compile_cached, identify_model
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import cpu_settings, has_bf16, import_openvino
 from scenivid.perception import overlay_layers, segmenter
 from scenivid.perception.overlay_layers import LEVELS, PRINT_STRIDE, find_overlays, find_print
+from scenivid.perception.recall import recall_probabilities
 from scenivid.perception.segmenter import Graph, Image, read_weights, require_openvino
 from scenivid.perception.segmenter_network import SegmenterOperations
 
@@ -62,7 +63,13 @@ def overlay_network(allow_bf16: bool = False) -> OverlayNetwork:
         DependencyError: OpenVINO isn't installed or doesn't load.
         CheckpointError: the weights are missing or damaged.
     """
-    return CompiledOverlayNetwork(WEIGHTS, allow_bf16)
+    network = CompiledOverlayNetwork(WEIGHTS, allow_bf16)
+
+    def examine(rgb: Image) -> Lettering:
+        name, pixels = f"{network.identity} {rgb.shape}", _pad_and_quantize(rgb)
+        return Lettering(*recall_probabilities(name, pixels, lambda: [*vars(network(rgb)).values()]))
+
+    return examine
 
 
 def cuda_overlay_network(device: torch.device | str) -> OverlayNetwork:
@@ -88,9 +95,11 @@ class CompiledOverlayNetwork:
 
     def __init__(self, weights: Path, allow_bf16: bool = False) -> None:
         require_openvino("Keeping captions")
-        self._weights = weights
         self._allow_bf16 = allow_bf16
         self._arrays = read_weights(weights)
+        sources = (Path(one) for one in (__file__, overlay_layers.__file__, segmenter.__file__))
+        self.identity = identify_model([weights, *sources], allow_bf16)
+        """Names all that determines a result, besides the image."""
         self._requests: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
 
@@ -111,12 +120,8 @@ class CompiledOverlayNetwork:
             scaled = op.convert(pixels, np.float32) / op.constant(np.float32(_MID_GREY))
             return openvino.Model(_predict(graph, graph.offset(scaled, -1)), [pixels], "overlays")
 
-        files = [
-            self._weights,
-            *(Path(one) for one in (__file__, overlay_layers.__file__, segmenter.__file__)),
-        ]
         settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
-        return compile_cached(build, settings, files, size)
+        return compile_cached(build, settings, [], self.identity, size)
 
 
 def _predict(op: SegmenterOperations, image: Any) -> list[Any]:

@@ -13,16 +13,17 @@ from __future__ import annotations
 import tempfile
 import threading
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.machine.compiled_models import compile_cached
+from scenivid.machine.compiled_models import compile_cached, identify_model
+from scenivid.perception.recall import recall
 from scenivid.weights.extras import EMBEDDING_GRAPH, EMBEDDING_WEIGHTS
 
 Array = NDArray[Any]
@@ -97,6 +98,47 @@ class PeopleModels:
 
         The points are the eyes, the tip of the nose, the corners of the mouth, and two corners of the box.
         """
+        points, scores = self._recall("yunet", image, lambda: self._run_yunet(image, threshold), threshold)
+        return points, scores
+
+    def mesh(self, image: Array) -> tuple[Array, float]:
+        """Landmarks of the upright face in a square image, and the logit that a face is present.
+
+        The image's side, `MESH_SIDE` or `mesh_side`, selects the model. The landmarks are [468, 3].
+        Face Landmarker appends five points for each iris, beginning with its centre.
+        """
+        name = "face-mesh" if len(image) == MESH_SIDE else "face-landmarker"
+        points, presence, *_ = self._recall(name, image)
+        return points.reshape(-1, 3) / len(image), float(presence.ravel()[0])
+
+    def eye(self, image: Array) -> Array:
+        """[17, 2] for an eye whose outer corner is on the left.
+
+        Rows 0 to 8 are the lower lid from the outer to the inner corner, 9 to 15 the upper lid in the same
+        direction, and 16 is the centre of the iris.
+        """
+        contour, iris = self._recall("iris", image)
+        return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
+
+    def embed(self, image: Array) -> Array:
+        """The embedding of the aligned face in a square image, [256]."""
+        (embedding,) = self._run(EMBEDDING_GRAPH.name, image.transpose(2, 0, 1)[::-1] * 255)
+        return embedding.ravel()
+
+    def palms(self, image: Array, threshold: float) -> tuple[Array, Array]:
+        """Detections in a square image before non-maximum suppression: points, [n, 7, 2], and scores, [n].
+
+        The points are the wrist, the knuckles from the index to the little finger, and two on the thumb.
+        """
+        boxes, found, scores = self._detect(_PALM, image, threshold)
+        return boxes[:, 4:].reshape(-1, 7, 2) / PALM_SIDE + _PALM_ANCHORS[found, None], scores
+
+    def hand(self, image: Array) -> tuple[Array, float]:
+        """The landmarks of the upright hand in a square image, [21, 3], and the score that it is one."""
+        points, score, *_ = self._recall(_HAND, image)
+        return points.reshape(-1, 3) / (1, 1, _HAND_DEPTH_SCALE) / HAND_SIDE, float(score.ravel()[0])
+
+    def _run_yunet(self, image: Array, threshold: float) -> tuple[Array, Array]:
         height, width = image.shape[:2]
         outputs = self._run("yunet", image.transpose(2, 0, 1)[::-1] * 255)
         points, scores = [], []
@@ -112,50 +154,28 @@ class PeopleModels:
             scores.append(score[found])
         return np.concatenate(points), np.concatenate(scores)
 
-    def mesh(self, image: Array) -> tuple[Array, float]:
-        """Landmarks of the upright face in a square image, and the logit that a face is present.
-
-        The image's side, `MESH_SIDE` or `mesh_side`, selects the model. The landmarks are [468, 3].
-        Face Landmarker appends five points for each iris, beginning with its centre.
-        """
-        points, presence, *_ = self._run("face-mesh" if len(image) == MESH_SIDE else "face-landmarker", image)
-        return points.reshape(-1, 3) / len(image), float(presence.ravel()[0])
-
-    def eye(self, image: Array) -> Array:
-        """[17, 2] for an eye whose outer corner is on the left.
-
-        Rows 0 to 8 are the lower lid from the outer to the inner corner, 9 to 15 the upper lid in the same
-        direction, and 16 is the centre of the iris.
-        """
-        contour, iris = self._run("iris", image)
-        return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
-
-    def embed(self, image: Array) -> Array:
-        """The embedding of the aligned face in a square image, [256]."""
-        (embedding,) = self._run(EMBEDDING_GRAPH.name, image.transpose(2, 0, 1)[::-1] * 255)
-        return embedding.ravel()
-
-    def palms(self, image: Array, threshold: float) -> tuple[Array, Array]:
-        """Detections in a square image before non-maximum suppression: points, [n, 7, 2], and scores, [n].
-
-        The points are the wrist, the knuckles from the index to the little finger, and two on the thumb.
-        """
-        boxes, logits = self._run(_PALM, image)
-        scores = _sigmoid(logits.ravel())
-        found = np.flatnonzero(scores > threshold)
-        return boxes[0, found, 4:].reshape(-1, 7, 2) / PALM_SIDE + _PALM_ANCHORS[found, None], scores[found]
-
-    def hand(self, image: Array) -> tuple[Array, float]:
-        """The landmarks of the upright hand in a square image, [21, 3], and the score that it is one."""
-        points, score, *_ = self._run(_HAND, image)
-        return points.reshape(-1, 3) / (1, 1, _HAND_DEPTH_SCALE) / HAND_SIDE, float(score.ravel()[0])
-
     def _run_blazeface(self, image: Array, threshold: float) -> tuple[Array, Array, Array]:
         """Each detection's box and points relative to its anchor, that anchor, and its score."""
-        boxes, logits = self._run("blazeface", image * 2 - 1)
-        scores = _sigmoid(logits.ravel())
-        detected = np.flatnonzero(scores > threshold)
-        return boxes[0, detected] / FACE_SIDE, _ANCHORS[detected], scores[detected]
+        boxes, found, scores = self._detect("blazeface", image * 2 - 1, threshold)
+        return boxes / FACE_SIDE, _ANCHORS[found], scores
+
+    def _detect(self, name: str, image: Array, threshold: float) -> list[Array]:
+        """The box, the index and the score of each anchor that exceeds the threshold."""
+
+        def select() -> list[Array]:
+            boxes, logits = self._run(name, image)
+            scores = _sigmoid(logits.ravel())
+            found = np.flatnonzero(scores > threshold)
+            return [boxes[0, found], found, scores[found]]
+
+        return self._recall(name, image, select, threshold)
+
+    def _recall(
+        self, name: str, image: Array, run: Callable[[], Sequence[Array]] | None = None, threshold: float = 0
+    ) -> list[Array]:
+        """The outputs of a model, or what `run` selects from them by a threshold."""
+        network = f"{_identify(self.files[name])} {threshold}"
+        return recall(network, image, run or (lambda: self._run(name, image)))
 
     def _run(self, name: str, image: Array) -> list[Array]:
         key = name, image.shape
@@ -170,6 +190,11 @@ class PeopleModels:
 def release_networks() -> None:
     """Stop keeping the compiled networks, so that their memory is freed once nobody uses them."""
     _compile.cache_clear()
+
+
+@cache
+def _identify(path: Path) -> str:
+    return identify_model([path, Path(__file__)])
 
 
 def _sigmoid(logits: Array) -> Array:

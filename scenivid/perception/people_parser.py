@@ -7,6 +7,7 @@ from functools import cache
 from pathlib import Path
 
 from scenivid.machine.lazy import torch
+from scenivid.perception.recall import recall_probabilities
 from scenivid.perception.segmenter import Image, Segmenter
 
 WEIGHTS = Path(__file__).parents[1] / "weights" / "people_parser.safetensors"
@@ -43,7 +44,8 @@ class PeopleParser(Segmenter):
     """The network's classes exclude each other; a call adds each to those that contain it."""
 
     def __call__(self, rgb: Image) -> Image:
-        return _nest_classes(super().__call__(rgb))
+        (parts,) = recall_probabilities(self.identity, rgb, lambda: self.predict(rgb)[:1])
+        return _nest_classes(parts)
 
 
 def people_parser(allow_bf16: bool = False) -> Segmenter:

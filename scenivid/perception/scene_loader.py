@@ -7,8 +7,14 @@ from collections.abc import Callable
 from functools import lru_cache
 from pathlib import Path
 
+from scenivid.perception.recall import recall_probabilities
 from scenivid.perception.scene_encoder import load_encoder
-from scenivid.perception.scene_model import SceneModel, cuda_scene_model, load_scene_model
+from scenivid.perception.scene_model import (
+    SceneModel,
+    cuda_scene_model,
+    identify_scene_model,
+    load_scene_model,
+)
 from scenivid.perception.segmenter import Image
 
 
@@ -27,7 +33,9 @@ class _LazyScene:
 @lru_cache(1)
 def open_scene_model(encoder: Path, allow_bf16: bool = False) -> SceneModel:
     """The model on the CPU, which is kept for later runs. `encoder` is the file of DINOv2-small."""
-    return _LazyScene(lambda: load_scene_model(encoder, allow_bf16))
+    model = _LazyScene(lambda: load_scene_model(encoder, allow_bf16))
+    identity = f"{identify_scene_model(encoder)} {allow_bf16}"
+    return lambda rgb: recall_probabilities(identity, rgb, lambda: [model(rgb)])[0]
 
 
 def open_cuda_scene_model(encoder: Path, device: str) -> SceneModel:

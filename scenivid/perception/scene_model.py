@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from scenivid.machine.compiled_cache import file_stamp
-from scenivid.machine.compiled_models import compile_cached
+from scenivid.machine.compiled_models import compile_cached, identify_model
 from scenivid.perception import people_parser, scene_encoder, scene_graph, scene_layers, segmenter
 from scenivid.perception.scene_encoder import read_encoder
 from scenivid.perception.scene_graph import SceneRequest, build_graph, compiler_settings
@@ -91,10 +91,15 @@ def load_scene_model(encoder: Path, allow_bf16: bool = False, decoder: Path = WE
         arrays = read_encoder(encoder, is_quantized=True) | _read_narrow_decoders() | read_weights(decoder)
         return build_graph(classify, arrays)
 
+    settings = compiler_settings(allow_bf16)
+    return SceneRequest(compile_cached(build, settings, [], identify_scene_model(encoder, decoder)))
+
+
+def identify_scene_model(encoder: Path, decoder: Path = WEIGHTS) -> str:
+    """Name the weights and the layers of that model, without loading it."""
     modules = scene_encoder, scene_graph, scene_layers, segmenter
     sources = [Path(__file__), *(Path(str(module.__file__)) for module in modules)]
-    files = [decoder, PET_WEIGHTS, SKY_WEIGHTS, *sources]
-    return SceneRequest(compile_cached(build, compiler_settings(allow_bf16), files, file_stamp(encoder)))
+    return identify_model([decoder, PET_WEIGHTS, SKY_WEIGHTS, *sources], file_stamp(encoder))
 
 
 def cuda_scene_model(

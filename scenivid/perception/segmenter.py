@@ -6,6 +6,7 @@ import math
 import threading
 import zlib
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,7 @@ from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
 from scenivid.errors import CheckpointError, DependencyError
-from scenivid.machine.compiled_models import compile_cached
+from scenivid.machine.compiled_models import compile_cached, identify_model
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings, has_bf16, import_openvino
 from scenivid.perception import segmenter_network
@@ -44,6 +45,13 @@ class Segmenter:
         self._allow_bf16 = allow_bf16
         self._networks: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
+
+    @cached_property
+    def identity(self) -> str:
+        """Names all that determines a result, besides the image."""
+        sources = [Path(__file__), Path(segmenter_network.__file__)]
+        checksums = [zlib.crc32(self._stored[name].data) for name in sorted(self._stored)]
+        return identify_model(sources, checksums, self._allow_bf16)
 
     def __call__(self, rgb: Image) -> Image:
         """Probabilities: [K, h/2, w/2] for K classes, or [1, h, w] of class 1 if there are only two.
@@ -75,10 +83,8 @@ class Segmenter:
 
     def _compile(self, size: tuple[int, int]) -> Any:
         settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
-        sources = [Path(__file__), Path(segmenter_network.__file__)]
-        checksums = [zlib.crc32(self._stored[name].data) for name in sorted(self._stored)]
         return compile_cached(
-            lambda: Graph(_dequantize(self._stored)).build(size), settings, sources, checksums, size
+            lambda: Graph(_dequantize(self._stored)).build(size), settings, [], self.identity, size
         )
 
 

@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
+from scenivid.perception.recall import Array, recall
 from scenivid.perception.segmenter import Image, Segmenter
 from scenivid.perception.segmenter_network import STRIDE
 
@@ -61,12 +62,18 @@ class SkySegmenter:
         shrinks = rgb.shape[0] >= height and rgb.shape[1] >= width
         interpolation = cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
         small = np.asarray(cv2.resize(rgb, (width, height), interpolation=interpolation), np.float32)
-        classes, open_sky = self._network.predict(small)
+        log_odds, open_sky = recall(self._network.identity, small, lambda: self._predict(small))
         # Enlarging the log-odds keeps borders sharper than enlarging the probabilities.
-        coarse = classes[1:].clip(1e-6, 1 - 1e-6)
-        sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
+        sky, water = (
+            1 / (1 + np.exp(cv.resize(one.astype(np.float32), (width, height)))) for one in log_odds
+        )
         is_whole = np.mean(sky > _CONFIDENT) >= max(_MIN_AREA, _MIN_CERTAINTY * float(np.mean(sky > 0.5)))
         return SkyDetection(sky, bool(open_sky > _OPEN_SKY and is_whole), water)
+
+    def _predict(self, rgb: Image) -> list[Array]:
+        """The log-odds against sky and against water, in float16, and the probability of open sky."""
+        classes, open_sky = self._network.predict(rgb)
+        return [np.log(1 / classes[1:].clip(1e-6, 1 - 1e-6) - 1).astype(np.float16), np.array(open_sky)]
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:

@@ -12,6 +12,7 @@ import time
 from collections import defaultdict, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextvars import copy_context
 from functools import partial
 from itertools import chain, islice
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
@@ -260,7 +261,7 @@ def parallel_map(step: _Function, parts: Iterator[Any], workers: int) -> Generat
     pending: deque[Future[Any]] = deque()
     try:
         for part in parts:
-            pending.append(pool.submit(step, part))
+            pending.append(pool.submit(copy_context().run, step, part))
             while pending and (pending[0].done() or _is_saturated(pending, workers)):
                 yield pending.popleft().result()
         while pending:

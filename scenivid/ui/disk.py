@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.ui import saved_styles
-from scenivid.ui.storage import UPLOAD, Storage, folder_size
+from scenivid.ui.storage import UPLOAD, Storage, delete_upload, folder_size
 from scenivid.ui.work.queue import Queue
 
 _CLEANUP_INTERVAL_S = 600.0
@@ -57,7 +57,7 @@ def free_space(storage: Storage, queue: Queue, user: str, keep: list[str]) -> Us
     keep_ids = {name.removeprefix(UPLOAD) for name in keep}
     for folder in storage.unused(user, in_use(storage, queue)):
         if folder.name not in keep_ids:
-            shutil.rmtree(folder, ignore_errors=True)
+            delete_upload(folder)
     return usage(storage, queue, user)
 
 

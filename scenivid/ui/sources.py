@@ -13,7 +13,7 @@ from scenivid.engine.preview.footage import Footage
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.ui.choices import Choices
-from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
+from scenivid.ui.storage import UPLOAD, Storage, clean_name, delete_upload, is_id, new_id
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import probe
 from scenivid.video.poster import poster_time
@@ -129,7 +129,7 @@ class Sources:
 
     def drop_upload(self, part: Path) -> None:
         """Delete an upload, complete or not."""
-        shutil.rmtree(part.parent, ignore_errors=True)
+        delete_upload(part.parent)
 
     def uploaded(self, user: str, name: str) -> Path:
         """Return the file of a complete upload; raise `InputError` if there is none of this name."""

@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.analysis import forget_source
 from scenivid.machine.paths import is_reserved_name
 
 _ID = re.compile(r"[0-9a-f]{16}")
@@ -84,7 +85,7 @@ class Storage:
                 with contextlib.suppress(OSError):
                     parts = [path for path in folder.iterdir() if path.name.endswith(".part")]
                     if max(path.stat().st_mtime for path in [folder, *parts]) < time.time() - _DAY_S:
-                        shutil.rmtree(folder, ignore_errors=True)
+                        delete_upload(folder)
 
     def unused(self, user: str, used: set[Path]) -> list[Path]:
         """Folders of uploads with no file among `used`."""
@@ -108,6 +109,15 @@ class Storage:
         folder = self.home / "users" / user / kind
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         return folder
+
+
+def delete_upload(folder: Path) -> None:
+    """Delete the folder of an upload, and what is cached about its file."""
+    with contextlib.suppress(OSError):
+        for file in folder.iterdir():
+            if not file.name.endswith(".part"):
+                forget_source(file)
+    shutil.rmtree(folder, ignore_errors=True)
 
 
 def strip_folders(text: str, *folders: Path) -> str:

@@ -17,7 +17,7 @@ from scenivid.effects.people import layer
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.people import face_paths
 from scenivid.engine.people.face_point import FacePoint, parse_character
-from scenivid.engine.people.surveyor import Surveyor
+from scenivid.engine.people.surveyor import Surveyor, _Found
 from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import ConfigError
 from scenivid.perception.faces.appearance import Appearance
@@ -119,7 +119,9 @@ def drawn(tmp_path, monkeypatch, chosen, surveyed):
     monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))
     monkeypatch.setattr(face_paths.FaceTracker, "follow", lambda tracker, before, found: found)
     monkeypatch.setattr(face_paths.FaceSearch, "read_appearance", read_appearance)
-    monkeypatch.setattr(Surveyor, "_view_frame", lambda surveyor, clip: surveyed.append(clip.pts[0]) or [])
+    monkeypatch.setattr(
+        Surveyor, "_view_frame", lambda surveyor, clip: surveyed.append(clip.pts[0]) or _Found()
+    )
     monkeypatch.setattr(face_paths, "_CHUNK_FRAMES", 4)
     monkeypatch.setattr(layer.Faces, "__call__", draw)
     return run

@@ -125,7 +125,7 @@ def test_the_network_on_the_device_agrees_with_openvino(monkeypatch):
     cuda, rgb = SimulatedCuda(monkeypatch), planes(footage(), letters())
     with cuda.use():
         found = cuda_overlay_network(cuda.device)(rgb)
-    expected = overlay_network()(rgb)
+    expected = CompiledOverlayNetwork(WEIGHTS)(rgb)
     np.testing.assert_allclose(found.overlays, expected.overlays, atol=1e-3)
     np.testing.assert_allclose(found.printed, expected.printed, atol=1e-3)
 

@@ -122,6 +122,7 @@ def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: Simulated
     assert np.abs(difference).mean() < 3  # of 255; a triangle filter blurs this fine texture more than a box
 
 
+@pytest.mark.usefixtures("exact_probabilities")
 def test_the_parser_on_the_device_agrees_with_openvino(cuda: SimulatedCuda) -> None:
     rgb = pan(1, *SIZE, 2)[0].permute(1, 2, 0).contiguous().numpy()
     with cuda.use():

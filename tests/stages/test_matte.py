@@ -123,6 +123,7 @@ def test_batches_of_any_size_have_the_same_mattes(device):
     assert iou(large[7], 34) > 0.92
 
 
+@pytest.mark.usefixtures("exact_probabilities")
 def test_the_simulated_device_gives_the_mattes_of_the_cpu(monkeypatch):
     from simulated_cuda import SimulatedCuda
 

@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 from fake_children import FakeChildren, make_service, wait_until
 
+from scenivid.engine.analysis import cache_prefix
 from scenivid.errors import InputError
+from scenivid.machine.compiled_cache import analysis_cache, cut_cache, matte_cache
 from scenivid.ui.choices import Choices
 from scenivid.ui.disk import Housekeeping, free_space, usage
 from scenivid.ui.service import UiService
@@ -60,6 +62,23 @@ def test_after_an_hour_a_removed_job_is_gone_and_so_is_its_upload(service: UiSer
     os.utime(upload.parent, (asked, asked - HOUR))
     housekeeping.clean_up()
     assert not upload.exists()
+
+
+@pytest.mark.parametrize("how", ["deleted", "freed", "expired"])
+def test_an_upload_takes_its_analysis_and_mattes_along(service: UiService, clip: Path, own_home, how) -> None:
+    upload = service.sources.find("me", _brought(service, clip)).path
+    caches = analysis_cache(), cut_cache(), matte_cache()
+    for cache in caches:
+        cache.write(f"{cache_prefix(upload)}entry", b"its own")
+        cache.write("other-entry", b"that of another source")
+    if how == "deleted":
+        service.sources.drop_upload(upload)
+    elif how == "freed":
+        free_space(service.storage, service.queue, "me", [])
+    else:
+        os.utime(upload.parent, (0, 0))
+        service.storage.delete_expired(set())
+    assert [path.name for cache in caches for path in cache.folders[0].iterdir()] == ["other-entry"] * 3
 
 
 def test_an_upload_that_is_viewed_or_used_is_kept(service: UiService, clip: Path) -> None:

@@ -10,11 +10,13 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.engine.resume.fingerprint import file_digest, identify_input
+from scenivid.engine.analysis import cache_prefix
+from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.machine.compiled_cache import entry_name
 from scenivid.machine.times import FrameStarts
 from scenivid.motion.consistency import working_size
 from scenivid.objects.sam import Image
@@ -69,9 +71,13 @@ class ObjectSource:
             return cls(reader, reading, lut, cut_edits)
 
     @cached_property
-    def identity(self) -> object:
-        """All that determines the frames."""
+    def identity(self) -> tuple[str, object]:
+        """The `cache_prefix`, and all else that determines the frames."""
         return self._identify()
+
+    def name_entry(self, *inputs: object) -> str:
+        """Name what is cached about these frames."""
+        return self.identity[0] + entry_name(self.identity, inputs)
 
     def frame_at(self, time_s: Fraction) -> int:
         """The frame that a time names. Raises `ConfigError` if that is beyond the end."""
@@ -103,10 +109,11 @@ class ObjectSource:
             raise InputError(f"{path}: --object can't read the frames at {self.seconds(frames[0]):.3f} s")
         return [images[one if one in images else min(images, key=lambda at: abs(at - one))] for one in frames]
 
-    def _identify(self) -> object:
+    def _identify(self) -> tuple[str, object]:
         info = self.reader.info
         read_as = info.names, info.color.tone_map, self._reading.deinterlace
         try:
-            return identify_input(info.path), self.starts.count, read_as, self._lut and file_digest(self._lut)
+            lut = self._lut and file_digest(self._lut)
+            return cache_prefix(info.path), (self.starts.count, read_as, lut)
         except OSError as exc:
             raise InputError(f"{exc.filename} can't be read: {exc.strerror}") from exc

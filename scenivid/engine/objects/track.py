@@ -23,7 +23,7 @@ import numpy as np
 from scenivid.engine.objects.picker import ObjectPicker
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Grey
-from scenivid.machine.compiled_cache import entry_name, matte_cache
+from scenivid.machine.compiled_cache import matte_cache
 from scenivid.objects import sam
 from scenivid.objects.carry import Footage
 from scenivid.objects.sampling import Sampler, Spacing, Stretch, Target
@@ -75,9 +75,7 @@ class ObjectTrack:
         with self._naming_errors():
             self.frame = source.frame_at(selection.time_s)
         """The frame of the selection."""
-        self.key = entry_name(
-            TRACKING_VERSION, source.identity, replace(selection, time_s=Fraction(0)), self.frame
-        )
+        self.key = source.name_entry(TRACKING_VERSION, replace(selection, time_s=Fraction(0)), self.frame)
         rate_hz = float(source.reader.info.rate_hz)
         usual = min(max(round(_USUAL_S * rate_hz), 1), _MAX_SPACING)
         self._length = _STRETCH_SAMPLES * usual
@@ -231,7 +229,7 @@ class ObjectTrack:
         return Target.remember(sam.load_sam(self._picker.device), image, features, mask)
 
     def _name(self, place: _Place) -> str:
-        return entry_name(self.key, place.origin, place.frames)
+        return self.source.name_entry(self.key, place.origin, place.frames)
 
     @contextmanager
     def _naming_errors(self) -> Iterator[None]:

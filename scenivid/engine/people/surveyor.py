@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import closing, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from math import ceil, inf
 from pathlib import Path
@@ -25,6 +25,7 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize
 from scenivid.machine import atomic
+from scenivid.machine.cores import available_cores
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.labels.labeller import Labeller, Labels
@@ -39,6 +40,7 @@ from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.content import ContentReader
 from scenivid.stages.overlays.tracking import track_overlays
+from scenivid.stages.pipeline import parallel_map
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.sampling import read_frames, spread_frames
@@ -56,8 +58,21 @@ _CLOSE_UP = 0.005
 _SCENE_SCALE = 0.7
 """A square of one head unit, as a share of the frame, from which the scene model's input shrinks by this
 factor. That halves its time. A smaller head would lose its hair, and get the background's colour."""
+_MOST_THREADS = 4
+"""Each network takes one image at a time, so more threads would only wait."""
 _FILE = "survey.states"
 _log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, eq=False)
+class _Found:
+    """What a surveyed frame shows."""
+
+    views: Sequence[FaceView] = ()
+    scene: SceneMap | None = None
+
+
+_SampledFrame = tuple[int, Clip, _Found | None]
 
 
 def can_survey(source: VideoReader) -> bool:
@@ -93,7 +108,7 @@ class Surveyor:
         self._had_faces = False
         self._is_new = False
         """Whether the last of `_indices` was the first with faces after one without."""
-        self._frames: Generator[tuple[int, Clip], None, None] | None = None
+        self._frames: Generator[_SampledFrame, None, None] | None = None
         self._views: list[FaceView] = []
         self._scenes: list[tuple[float, Plane, Plane | None]] = []
         self.survey: Survey | None = None
@@ -143,14 +158,9 @@ class Surveyor:
 
     def _survey_frames(self, deadline: float) -> bool:
         """Return whether the last frame was reached by the deadline."""
-        if self._frames is None:
-            reading, lut = self._settings.reading, self._settings.lut
-            self._frames = read_frames(
-                self._source, self._remaining, tracking_size(self._source.info), reading, lut
-            )
-        frames, self._frames = self._frames, None  # after an error, it can't continue
-        for index, clip in frames:
-            self._survey_frame(index, clip)
+        frames, self._frames = self._frames or self._view_frames(), None  # after an error, it can't continue
+        for index, clip, found in frames:
+            self._add_frame(index, clip, found)
             self._remaining = [later for later in self._remaining if later > index]
             if self._remaining and time.monotonic() > deadline:
                 self._frames = frames
@@ -158,16 +168,28 @@ class Surveyor:
         self._report_progress(len(self._indices))
         return True
 
-    def _survey_frame(self, index: int, clip: Clip) -> None:
-        if index in self._second_looks:
-            self._views += self._view_frame(clip) if self._is_new else []
-            return
-        if (done := self._indices.index(index)) % _LEAST_FRAMES == 0:
-            self._report_progress(done)
-        views = self._view_frame(clip)
-        self._views += views
-        self._is_new = bool(views) and not self._had_faces
-        self._had_faces = bool(views)
+    def _view_frames(self) -> Generator[_SampledFrame, None, None]:
+        """View the remaining frames on all cores, except for the second looks."""
+
+        def view(numbered: tuple[int, Clip]) -> _SampledFrame:
+            index, clip = numbered
+            return index, clip, None if index in self._second_looks else self._view_frame(clip)
+
+        reading, lut, size = self._settings.reading, self._settings.lut, tracking_size(self._source.info)
+        with closing(read_frames(self._source, self._remaining, size, reading, lut)) as clips:
+            yield from parallel_map(view, clips, min(available_cores(), _MOST_THREADS))
+
+    def _add_frame(self, index: int, clip: Clip, found: _Found | None) -> None:
+        if found is None:
+            found = self._view_frame(clip) if self._is_new else _Found()
+        else:
+            if (done := self._indices.index(index)) % _LEAST_FRAMES == 0:
+                self._report_progress(done)
+            self._is_new = bool(found.views) and not self._had_faces
+            self._had_faces = bool(found.views)
+        self._views += found.views
+        if found.scene:
+            self._scenes.append((float(clip.pts[0]), found.scene.classes, found.scene.observed_sky))
 
     def _report_progress(self, done: int) -> None:
         if len(self._indices) >= _LEAST_FRAMES:
@@ -179,29 +201,29 @@ class Surveyor:
                 extra={"event": "survey"},
             )
 
-    def _view_frame(self, clip: Clip) -> list[FaceView]:
+    def _view_frame(self, clip: Clip) -> _Found:
         time_s = float(clip.pts[0] - self._source.info.start)
         canvas = Canvas.of(clip)
         if not (detections := search_frame(self._tracker.models, canvas, 0)):
-            return []
+            return _Found()
         height, width = size = parser_input_size(*canvas.size)
         content = ContentReader(canvas.size, self._overlay_network).read(clip)
         overlays = track_overlays(None, content.luma, content.overlays, None).mark((height // 2, width // 2))
         people = self._tracker.track(People(), canvas, time_s, None, None, Handover(), overlays, detections)
         if not people.persons:
-            return []
+            return _Found()
         classes = self._tracker.parser(cv.merge(list(read_rgb(clip, size))))
         model = self._scene_model
         if model and min(one.place.unit.prod() for one in people.persons) > _CLOSE_UP:
             model = partial(_look_coarsely, model)
         scene = model and SceneMap.observe(model, clip, classes.shape[1:])
         if scene:
-            self._scenes.append((float(clip.pts[0]), scene.classes, scene.observed_sky))
             classes = scene.overrule(classes)
         parsed = replace(Matte(*matte_planes(classes)), overlays=overlays, scene=scene)
         _, matte = Labeller().label(Labels(), people, canvas, parsed, None)
         assert matte is not None
-        return view_faces(self._tracker.models, people, SourceFrame.of(clip, canvas, matte), time_s)
+        frame = SourceFrame.of(clip, canvas, matte)
+        return _Found(view_faces(self._tracker.models, people, frame, time_s), scene)
 
 
 def _look_coarsely(model: SceneModel, rgb: Plane) -> Plane:

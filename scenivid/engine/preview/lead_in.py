@@ -17,6 +17,7 @@ from typing import Any
 
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
+from scenivid.engine.analysis import reuse_analysis
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
@@ -142,7 +143,8 @@ class LeadIn:
         earlier = [one for one in self._checkpoints if one.key == key and one.time_s <= time_s]
         last = max(earlier, key=lambda one: one.time_s, default=None)
         if deadline is not None and (last is None or last.time_s < time_s):
-            last = self._advance(source, request, key, last, time_s, deadline)
+            with reuse_analysis(source.path):
+                last = self._advance(source, request, key, last, time_s, deadline)
         if last is None:
             return unanalysed, 0.0
         self._remember(last)
@@ -178,7 +180,8 @@ class LeadIn:
             self._surveyors = dict([*self._surveyors.items()][1 - _SURVEYS :])
             self._surveyors[key] = open_surveyor(reader, request, plan, models)
         surveyor = self._surveyors[key]
-        return surveyor.survey if deadline is None else surveyor.advance(deadline)
+        with reuse_analysis(source.path):
+            return surveyor.survey if deadline is None else surveyor.advance(deadline)
 
     def _request(self, source: Footage, settings: StylizeSettings) -> Request:
         size = source.height, source.width

@@ -20,7 +20,8 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.engine.resume.fingerprint import file_digest, identify_input
+from scenivid.engine.analysis import cache_prefix
+from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.machine.compiled_cache import cut_cache, entry_name, file_checksum
 from scenivid.pixels import Clip
 from scenivid.stages.analyse import cuts as detection
@@ -169,7 +170,7 @@ class SourceCuts:
     def _identify(self) -> str:
         info = self._source.info
         read_as = info.frames, info.names, self._reading.deinterlace, self._lut and file_digest(self._lut)
-        return entry_name(identify_input(info.path), read_as, file_checksum(detection.__file__))
+        return cache_prefix(info.path) + entry_name(read_as, file_checksum(detection.__file__))
 
     @cached_property
     def _states(self) -> NDArray[np.uint8]:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Sequence
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from scenivid.imaging.geometry import Array
-from scenivid.machine.compiled_models import compile_cached
+from scenivid.machine.compiled_models import compile_cached, identify_model
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import cpu_settings, import_openvino
 from scenivid.perception import segmenter, segmenter_network
+from scenivid.perception.recall import recall
 from scenivid.perception.segmenter import Graph, read_weights, require_openvino
 from scenivid.perception.segmenter_network import SegmenterOperations, encode
 
@@ -42,13 +44,17 @@ class HeadNetwork:
 
         settings = cpu_settings(bf16=False, threads=Threads(1, 1, 1))
         sources = [Path(file) for file in (weights, __file__, segmenter.__file__, segmenter_network.__file__)]
-        self._request = compile_cached(build, settings, sources, outputs, side).create_infer_request()
+        self._identity = identity = identify_model(sources, outputs, side)
+        self._load = cache(lambda: compile_cached(build, settings, [], identity).create_infer_request())
         self._lock = threading.Lock()
 
     def __call__(self, image: Array) -> list[Array]:
         """A vector for each output, from a normalised image, [3, side, side]."""
+        return recall(self._identity, image, lambda: self._infer(image))
+
+    def _infer(self, image: Array) -> list[Array]:
         with self._lock:
-            return [output.ravel() for output in self._request.infer([image[None]]).to_tuple()]
+            return [output.ravel() for output in self._load().infer([image[None]]).to_tuple()]
 
 
 def predict(op: SegmenterOperations, image: Any, outputs: Sequence[str]) -> list[Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from dataclasses import replace
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any
@@ -201,7 +202,8 @@ class Composite(PooledStage):
 
         turns = accumulate(range(count - 1), lambda previous, _: Turn(previous), initial=Turn())
         with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
-            return concatenate_clips(list(pool.map(composite, range(count), turns)))
+            frames = [pool.submit(copy_context().run, composite, *numbered) for numbered in enumerate(turns)]
+            return concatenate_clips([frame.result() for frame in frames])
 
     def _frame(self, turn: Turn, frame: Frame) -> Clip | StoredClip:
         source = frame.source
