@@ -25,7 +25,7 @@ class Cursor:
     def __init__(self, journal: Journal, request: Request, supply: ClipSupply, writer: VideoWriter) -> None:
         self.journal, self.supply, self.writer = journal, supply, writer
         self.outcomes, self._notes = request.outcomes, request.notes
-        self._key = request.key
+        self.key = request.key
         self.earlier_notes: tuple[str, ...] = ()
         self.frames = 0
         self.last_pts, self._last_checksum = Fraction(0), 0
@@ -59,5 +59,5 @@ class Cursor:
 
     def end_segment(self, states: States) -> None:
         if (segment := self.writer.end_piece()) is not None:
-            self.journal.add(segment, self.boundary(), states, self._key)
+            self.journal.add(segment, self.boundary(), states, self.key)
             release_memory()

@@ -22,5 +22,5 @@ def copy_shots(span: PlannedShot, earlier: EarlierOutput, cursor: Cursor) -> int
     cursor.outcomes.merge(dict.fromkeys(earlier.record.effects))
     for start in span.earlier:
         cursor.journal.add_shot(start)
-    cursor.journal.add(segment, replace(cursor.boundary(), seeks=end.seeks), STATES_AT_KNOWN_CUT)
+    cursor.journal.add(segment, replace(cursor.boundary(), seeks=end.seeks), STATES_AT_KNOWN_CUT, cursor.key)
     return count

@@ -202,7 +202,7 @@ class Composite(PooledStage):
 
         turns = accumulate(range(count - 1), lambda previous, _: Turn(previous), initial=Turn())
         with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
-            frames = [pool.submit(copy_context().run, composite, *numbered) for numbered in enumerate(turns)]
+            frames = [pool.submit(copy_context().run, composite, i, turn) for i, turn in enumerate(turns)]
             return concatenate_clips([frame.result() for frame in frames])
 
     def _frame(self, turn: Turn, frame: Frame) -> Clip | StoredClip:
