@@ -11,6 +11,7 @@ from pathlib import Path
 import imageio_ffmpeg
 
 from scenivid.cli.bench.baselines import ResourceUsage, measure_command
+from scenivid.engine.analysis import forget_source
 
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3
@@ -27,9 +28,13 @@ class Program:
     tree: Path = HERE
     variables: tuple[tuple[str, str], ...] = ()
     """Additions to the environment."""
+    reuses_analysis: bool = False
+    """Whether it finds what earlier runs have cached about its source. Otherwise, it is a first render."""
 
     def used(self, source: Path, result: Path | str = "out.mp4") -> ResourceUsage:
         """Run it on a clip, and write the result next to that, or to an absolute path."""
+        if not self.reuses_analysis:
+            forget_source(source)
         words = [word.format(source=source, result=source.parent / result) for word in self.words]
         # Without cached bytecode, which an installation has, start-up would include compiling every module.
         variables = dict(self.variables, PYTHONPATH=str(self.tree), PYTHONDONTWRITEBYTECODE="")

@@ -87,7 +87,7 @@ def through_command(edit: Path, style: str) -> Iterator[Render]:
         if entries := options.get("shots"):
             file.write_text(tomli_w.dumps({"shot": entries}), encoding="utf-8")
             words += "--shots", str(file)
-        used = Program((sys.executable, *words)).used(edit, "command.mp4")
+        used = Program((sys.executable, *words), reuses_analysis=True).used(edit, "command.mp4")
         return Usage(used.cpu_s, used.peak_mb)
 
     yield render
