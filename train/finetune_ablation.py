@@ -6,7 +6,7 @@
 Each run is `train finetune` with recipes/scenes-finetune.toml, and is measured at each of `--steps`.
 After each seed, the table is printed, and written to OUT/results.md and OUT/results.json.
 OUT/pairs-STEP-SEED.png shows the pairs. Repeating the command resumes the runs.
-It downloads CLIP, VGG16 and DINOv2. docs/paper.md has the results.
+It downloads CLIP, VGG16 and DINOv2. train/results/README.md has the results.
 """
 
 from __future__ import annotations
