@@ -24,9 +24,15 @@ class _SheetsBody(JobBody):
 
 class _KeyframesBody(JobBody):
     option_schemas = _TRIM | {"painted": _IMAGES}
-    likely: list[Seconds] = Field([], description="times of the single frames that were exported")
+    likely: list[Seconds] = Field(
+        [],
+        description="times of the single frames that were exported, the latest first; one is used unless the"
+        " image clearly shows another frame",
+    )
     saved: list[Seconds] = Field(
-        [], description="the same, the latest first, but images of their scene are bound to them"
+        [],
+        description="the same, but one is used unless the image states another time or shows another scene;"
+        " with more images than times, they count as `likely`",
     )
 
 
