@@ -19,7 +19,7 @@ IMAGES = "images --generated styled --content source --style source"
 
 
 @pytest.fixture(autouse=True)
-def frames(tmp_path, monkeypatch):
+def frames(tmp_path, monkeypatch, own_home):
     """Two frames of a pan, a flickering version of them, and no published weights."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path))

@@ -25,6 +25,7 @@ UNCONSTRAINED = ["constraints.semantic=0", "constraints.patch=0"]
 @pytest.fixture(autouse=True)
 def _offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, fixed_memory_estimate: None) -> None:
     monkeypatch.setattr(download, "reachable", lambda host: False)
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path / "hub"))
 
 
