@@ -9,7 +9,7 @@ NODE_MODULES := web/node_modules/.package-lock.json
 PIP := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 INSTALL := $(PIP) --editable
 
-.PHONY: demo check test test-slow test-all test-front-ends test-windows quick references slow-marks lint type docs front-end web gpu clean
+.PHONY: demo check test test-slow test-all test-front-ends test-windows quick references kernel-record slow-marks lint type docs front-end web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -48,6 +48,11 @@ test-windows:
 references: $(READY)
 	$(BIN)/scenivid weights fetch faces
 	SCENIVID_RENEW_REFERENCES=1 $(BIN)/pytest tests/end_to_end/test_references.py
+
+# Records the kernels that a first run compiles on its spare cores.
+kernel-record: $(READY)
+	$(BIN)/scenivid weights fetch faces
+	$(BIN)/python tests/record_kernels.py
 
 # Renews tests/slow_tests.txt from the durations that the last run of the tests recorded.
 slow-marks: $(READY)

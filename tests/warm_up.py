@@ -42,11 +42,11 @@ def main():
         print("The face models can't be downloaded, so the tests that need them are skipped")
     with tempfile.TemporaryDirectory() as scratch, chdir(scratch):
         shutil.copy(ROOT / "examples" / "demo.mp4", ".")
-        _stylize("demo.mp4 in.mp4 --style none --size 180p --start 1.2 --duration 0.12")
+        stylize("demo.mp4 in.mp4 --style none --size 180p --start 1.2 --duration 0.12")
         _run("frame", "in.mp4", "frame.png", "--at", "0")
-        _stylize("frame.png key.png --style cel")
+        stylize("frame.png key.png --style cel")
         for number, run in enumerate(RUNS, 1):
-            _stylize(f"in.mp4 {run}")
+            stylize(f"in.mp4 {run}")
             print(f"Warm-up {number} of {len(RUNS)} is done", flush=True)
 
 
@@ -58,7 +58,7 @@ def _adopt_kernels():
             shutil.copytree(folder, own, dirs_exist_ok=True)
 
 
-def _stylize(arguments):
+def stylize(arguments):
     if status := _run("stylize", *arguments.split(), "--quiet", "--device", "cpu"):
         sys.exit(status)
 

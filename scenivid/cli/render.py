@@ -70,12 +70,12 @@ def render_video(
     if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
+        Precompiler(expects_kernels=settings.changes_image and not parallel) as precompiler,
         _open_steps(settings, prepare) as (settings, open_step),
         resume_hint(lambda notes: notes[-1] if notes else _resume_hint(output)),
         announce_runs(settings, ray),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         open_step(source.name, "frames") as display,
-        Precompiler() as precompiler,
     ):
         draft_helps = (
             settings.changes_image

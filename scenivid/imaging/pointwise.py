@@ -25,6 +25,8 @@ _Formula = TypeVar("_Formula", bound=Callable[..., Any])
 Range = tuple[float, float]
 _THIRDS = 1 / 3, 1 / 3, 1 / 3
 _DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
+trace_listeners: list[Callable[[str], None]] = []
+"""Each is called with the full name of a formula before a kernel of that is loaded or compiled."""
 
 
 def pointwise(formula: _Formula) -> _Formula:
@@ -34,7 +36,7 @@ def pointwise(formula: _Formula) -> _Formula:
     first one, except for those of one pixel, which are broadcast. With `in_place=True`, the result
     may be the first argument itself, overwritten; the formula must then read no neighbours.
     """
-    traces: dict[int, _Trace] = {}
+    traces: dict[int, Trace] = {}
 
     @wraps(formula)
     def call(*arguments: Any, in_place: bool = False) -> Any:
@@ -44,7 +46,9 @@ def pointwise(formula: _Formula) -> _Formula:
         if _runs_as_written(values[0]):
             return formula(*with_leaves(arguments, _resize_to_first(values)))
         if len(values) not in traces:
-            traces[len(values)] = _Trace(formula, arguments)
+            for listener in trace_listeners:
+                listener(f"{formula.__module__}.{formula.__name__}")
+            traces[len(values)] = Trace(formula, arguments)
         return traces[len(values)].run(values, in_place)
 
     return cast(_Formula, call)
@@ -168,7 +172,7 @@ def falloff(x: Field) -> Field:
     return 1 / (1 + x * x)
 
 
-class _Trace:
+class Trace:
     """A formula as a program."""
 
     def __init__(self, formula: Callable[..., Any], arguments: tuple[Any, ...]) -> None:
@@ -176,7 +180,7 @@ class _Trace:
         self._tree = formula(*with_leaves(arguments, map(program.argument, count())))
         stacks = [one if isinstance(one, list) else [one] for one in leaves(self._tree)]
         self._channels = [len(terms) for terms in stacks]
-        self._loop = VectorLoop(program.instructions, [term.number for terms in stacks for term in terms])
+        self.loop = VectorLoop(program.instructions, [term.number for terms in stacks for term in terms])
 
     def run(self, values: list[Any], in_place: bool) -> Any:
         size = values[0].shape[1:]
@@ -184,7 +188,7 @@ class _Trace:
             results = values[:1]
         else:
             results = [allocate((channels, *size)) for channels in self._channels]
-        self._loop([_for_loop(one, size) for one in values], results)
+        self.loop([_for_loop(one, size) for one in values], results)
         return with_leaves(self._tree, results)
 
 

@@ -79,7 +79,9 @@ class UiService:
     stills: StillRenderer
     device: str
     face_models: FaceModels = field(default_factory=FaceModels)
-    precompiler: Precompiler = field(default_factory=lambda: Precompiler(everything=True))
+    precompiler: Precompiler = field(
+        default_factory=lambda: Precompiler(for_later_runs=True, expects_kernels=True)
+    )
     workers: WarmWorkers | None = None
 
     def start_preview(

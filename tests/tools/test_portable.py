@@ -21,12 +21,13 @@ def test_the_launcher_runs_the_script_with_which_bench_measures(tmp_path):
     assert float((tmp_path / "used").read_text().split()[1]) > 0
 
 
-def test_the_launcher_runs_a_compile_worker(monkeypatch):
+def test_the_launcher_runs_a_compile_worker(monkeypatch, tmp_path):
     popen = subprocess.Popen
     launcher = [sys.executable, str(ROOT / "portable" / "start.py")]
     monkeypatch.setattr(subprocess, "Popen", lambda words, **how: popen([*launcher, *words[1:]], **how))
-    monkeypatch.setattr(precompile, "KERNELS", {"no.kernel": ""})  # a worker reports it without compiling
-    with precompile.Precompiler(everything=True) as compiler:
+    monkeypatch.setattr(precompile, "RECORD", tmp_path / "record.txt")
+    precompile.RECORD.write_text("no.kernel kernel ()")  # a worker answers without compiling
+    with precompile.Precompiler(for_later_runs=True) as compiler:
         compiler._start()
         ((_, reader),) = compiler._workers
         reader.join(60)

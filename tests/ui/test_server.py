@@ -26,7 +26,7 @@ import os, pathlib, threading
 # Each process gets empty caches, or it would load its first kernel, or wait for another to compile that.
 for name in ("NUMBA_CACHE_DIR", "SCENIVID_HOME"):
     os.environ[name] = str(pathlib.Path(__file__).with_name(f"cache-{os.getpid()}"))
-from scenivid.imaging.jit.precompile import compile_listeners
+from scenivid.imaging.jit.kernels import compile_listeners
 
 def hang(name):
     pathlib.Path(__file__).with_name(f"{os.getpid()}.compiling").touch()

@@ -125,7 +125,7 @@ def command(
             announce_runs(settings, ray),
             open_pool(workers, ray, settings.device, [job.source for job in jobs], output) as pool,
             progress_display() as show,
-            Precompiler(),
+            Precompiler(expects_kernels=settings.changes_image and pool is None),
         ):
             meter, parallel_meter = Meter(show, files=len(jobs)), ParallelMeter(show, files=len(jobs))
             if pool is not None:
