@@ -47,7 +47,7 @@ class CachePart:
 
 
 CACHE_PARTS = {
-    "analyses": CachePart("analyses", "what was found in sources", r"[0-9a-f]{32}\b.*"),
+    "analyses": CachePart("compiled/analyses", "what was found in sources"),
     "cuts": CachePart("compiled/cuts", "the cuts of sources"),
     "mattes": CachePart("compiled/mattes", "the mattes of --object"),
     "painted": CachePart(

@@ -15,7 +15,15 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import av
 
-from scenivid.cli.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
+from scenivid.cli.bench.baselines import (
+    Baseline,
+    ResourceUsage,
+    make_clip,
+    measure_command,
+    measure_machine,
+    time_ffmpeg,
+)
+from scenivid.engine.analysis import forget_source
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
@@ -298,8 +306,13 @@ def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTim
     command += ["--precision", settings.precision, "--engine", settings.engine]
     command += ["--inference-size", str(settings.inference_size), "--consistency", str(settings.consistency)]
     one_frame = [*command, "--duration", f"{float(0.9 / info.rate_hz):.4f}"]
+
+    def measure_first_render(words: list[str]) -> ResourceUsage:
+        forget_source(info.path)
+        return measure_command(words)
+
     measure_command(one_frame)  # fills the caches of a first use, which must not count
-    startup, total = measure_command(one_frame), measure_command(command)
+    startup, total = map(measure_first_render, (one_frame, command))
     # Other load may make the startup look longer than the complete run; then nothing is subtracted.
     cpu_s = total.cpu_s - (startup.cpu_s if startup.cpu_s < total.cpu_s else 0)
     wall_s = total.wall_s - (startup.wall_s if startup.wall_s < total.wall_s else 0)

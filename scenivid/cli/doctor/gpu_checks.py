@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 from PIL import Image, ImageOps
 
+from scenivid.engine.analysis import forget_source
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import stylize, stylize_cached
 from scenivid.engine.run_setup import RunSetup
@@ -132,6 +133,7 @@ def _measure_speed(clip: Path, folder: Path) -> list[str]:
     settings = StylizeSettings(device="cuda", overwrite=True)
     run = partial(stylize_cached, ModelCache(), clip, folder / "speed.mp4", settings)
     run()
+    forget_source(clip)
     report = run()
     info = probe(report.output)
     stages = (f"{name} {1000 * seconds / report.frames:.1f}" for name, seconds in report.timings.items())

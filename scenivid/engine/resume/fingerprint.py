@@ -29,7 +29,7 @@ from scenivid.video.open import probe
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.settings import ReadSettings
 
-DRAWING_VERSION = 15
+DRAWING_VERSION = 16
 """Raise this when a feature's drawing or saved state changes, and enter the feature in `migration`."""
 _IGNORED_SETTINGS = frozenset(
     (

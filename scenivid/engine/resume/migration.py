@@ -42,7 +42,7 @@ from scenivid.video.open import probe
 
 _UNSTATED_DRAWING = 4
 """The last `DRAWING_VERSION` that the records of batches didn't state."""
-_UNCHANGED_SINCE = {"flats": 15, "faces": 15, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
+_UNCHANGED_SINCE = {"flats": 15, "faces": 16, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
