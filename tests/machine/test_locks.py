@@ -51,23 +51,23 @@ def test_every_process_proceeds_on_a_file_system_without_locks(
     def none_here(self: object) -> None:
         raise OSError(locks.errno.ENOLCK, "No locks available")
 
-    monkeypatch.setattr(filelock.UnixFileLock, "_acquire", none_here)
+    monkeypatch.setattr(filelock.FileLock, "_acquire", none_here)
     with locks.hold(tmp_path / "lock") as mine:
         assert mine
 
 
 def test_a_lock_file_that_went_stale_is_opened_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What NFS says of a file that another machine has removed: somebody may hold the next one."""
-    acquire, stale = filelock.UnixFileLock._acquire, [True]
+    acquire, stale = filelock.FileLock._acquire, [True]
 
-    def first_stale(self: filelock.UnixFileLock) -> None:
+    def first_stale(self: filelock.FileLock) -> None:
         if stale:
             stale.pop()
             raise OSError(locks.errno.ESTALE, "Stale file handle")
         acquire(self)
 
     with locks.hold(tmp_path / "lock") as first:
-        monkeypatch.setattr(filelock.UnixFileLock, "_acquire", first_stale)
+        monkeypatch.setattr(filelock.FileLock, "_acquire", first_stale)
         with locks.hold(tmp_path / "lock") as second:
             assert first and not second
     stale += [True] * 100
