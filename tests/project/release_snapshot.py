@@ -55,7 +55,7 @@ def unpack(archive, folder):
     with tarfile.open(archive) as file:
         file.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
         file.extractall(folder)
-    _replace_in_records(folder, "HERE", str(folder))
+    _replace_in_records(folder, "HERE", folder.as_posix())  # JSON would need backslashes escaped
     _fix_times(folder)
 
 
