@@ -38,7 +38,7 @@ def bake_lut(grade: Callable[[Array], Array]) -> Array:
 @lru_cache(_CACHED_LUTS)
 def bake_lut_cached(grade: Callable[[Array], Array]) -> Array:
     """`bake_lut` for an immutable grade. The result is shared, and must not be modified."""
-    if not is_dataclass(grade):  # nothing identifies it in another process
+    if not is_dataclass(type(grade)):  # nothing identifies it in another process
         return bake_lut(grade)
     name = entry_name("lut", _describe_code(), grade, leaves(grade))  # `repr` leaves out the large fields
     if (content := model_cache().read(name)) is None:
@@ -52,7 +52,7 @@ def _describe_code() -> object:
     """Identify all code that a grade may run."""
     styles = Path(__file__).parent
     files = sorted([*styles.rglob("*.py"), *styles.with_name("imaging").glob("*.py")])
-    return np.__version__, [file_checksum(file) for file in (__file__, *files)]
+    return np.__version__, [file_checksum(file) for file in (Path(__file__), *files)]
 
 
 def trilinear(cube: Any, rgb: Array) -> Array:
