@@ -21,6 +21,7 @@ from scenivid.exports.export import Export
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.imaging.jit.precompile import Precompiler
 from scenivid.machine import locks
+from scenivid.machine.file_version import file_version
 from scenivid.machine.paths import make_private
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import card_of, entries
@@ -109,10 +110,9 @@ class UiService:
             source, at, replace(choices, quality="draft") if draft else choices, files
         )
         values |= {"seconds": min(left_s, PREVIEW_S) if left_s > 0 else PREVIEW_S, "provisional": done < 1}
-        stat = source.path.stat()
         resolved = repr(choices.job_settings(self.device, files, source.path))
         identity = json.dumps(
-            [values, asdict(choices), resolved, stat.st_mtime_ns, stat.st_size], default=os.fspath
+            [values, asdict(choices), resolved, file_version(source.path)], default=os.fspath
         )
         key = hashlib.sha256(identity.encode()).hexdigest()[:16]
 

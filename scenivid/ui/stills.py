@@ -27,6 +27,7 @@ from scenivid.engine.shot_state import ShotState
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividError
 from scenivid.machine.cores import release_memory
+from scenivid.machine.file_version import file_version
 from scenivid.options import DEFAULT_STYLE
 from scenivid.pixels import Clip
 from scenivid.ui.cast import describe_cast
@@ -415,8 +416,7 @@ def _time_of(frame: Clip, source: SourceFile) -> Fraction:
 
 
 def _frame_key(source: SourceFile, at: float, long_side: int) -> Hashable:
-    stat = source.path.stat()
-    return source.path, stat.st_mtime_ns, stat.st_size, source.reading, round(at, 3), long_side
+    return source.path, file_version(source.path), source.reading, round(at, 3), long_side
 
 
 def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:

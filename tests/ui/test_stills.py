@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import os
 import subprocess
 import sys
 import threading
@@ -18,7 +19,7 @@ from servers import h264_clip
 from scenivid.engine import model_cache
 from scenivid.pixels import Clip
 from scenivid.ui import stills as stills_module
-from scenivid.ui.choices import Choices
+from scenivid.ui.choices import NO_FILES, Choices
 from scenivid.ui.images import poster
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import Still, StillRenderer
@@ -131,3 +132,13 @@ def test_the_default_time_skips_blank_frames(tmp_path: Path) -> None:
     source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
     assert 0.25 < source.as_json()["poster"] < 0.5
     assert np.asarray(Image.open(io.BytesIO(poster(clip)))).std() > 30
+
+
+def test_a_source_that_is_rewritten_with_its_size_and_date_is_read_again(tmp_path: Path) -> None:
+    stills, levels = StillRenderer("cpu"), []
+    for level in 40, 200:
+        Image.new("RGB", (32, 32), (level,) * 3).save(tmp_path / "in.bmp")
+        os.utime(tmp_path / "in.bmp", (0, 0))
+        source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "in.bmp")
+        levels.append(stills.lossless(source, 0, Choices(style="none"), NO_FILES).array.mean())
+    assert levels == [40, 200]

@@ -25,7 +25,7 @@ from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.preview.cuts import STEP_S, find_last_cut, locate_edits
 from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
-from scenivid.engine.resume.fingerprint import stat_digest
+from scenivid.engine.resume.fingerprint import stamp_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
@@ -139,7 +139,7 @@ class LeadIn:
         request = replace(self._request(source, settings), shot=unanalysed)
         if settings.effects.sky is None and plan_on_host(request).drawing is None:
             return unanalysed, 1.0
-        key = source.path, stat_digest(source.path), settings, settings.model
+        key = source.path, stamp_digest(source.path), settings, settings.model
         earlier = [one for one in self._checkpoints if one.key == key and one.time_s <= time_s]
         last = max(earlier, key=lambda one: one.time_s, default=None)
         if deadline is not None and (last is None or last.time_s < time_s):
@@ -165,7 +165,7 @@ class LeadIn:
         parser = host_parser(request, plan)
         key = (
             source.path,
-            stat_digest(source.path),
+            stamp_digest(source.path),
             settings.reading,
             settings.lut,
             parser,

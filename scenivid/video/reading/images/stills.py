@@ -20,6 +20,7 @@ from PIL import ExifTags, Image
 from scenivid.errors import InputError, count_noun, join_names
 from scenivid.imaging.planes import Plane
 from scenivid.machine import cloud
+from scenivid.machine.file_version import file_version
 from scenivid.machine.hidden import is_hidden
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
@@ -112,8 +113,7 @@ def _order_frames(directory: Path, names: list[str], settings: ReadSettings) -> 
 
     def read(name: str) -> Plane | None:
         try:
-            stat = (directory / name).stat()
-            return _read_thumbnail(directory / name, (stat.st_size, stat.st_mtime_ns), settings.max_pixels)
+            return _read_thumbnail(directory / name, file_version(directory / name), settings.max_pixels)
         except (InputError, OSError):  # reading the frames reports it
             return None
 
@@ -126,7 +126,7 @@ def _order_frames(directory: Path, names: list[str], settings: ReadSettings) -> 
 
 
 @lru_cache(maxsize=_CACHED_THUMBNAILS)
-def _read_thumbnail(path: Path, state: tuple[int, int], max_pixels: int) -> Plane:
+def _read_thumbnail(path: Path, state: tuple[int, ...], max_pixels: int) -> Plane:
     """`state` only keys the cache."""
     return make_thumbnail(decode_image(path, max_pixels))
 
