@@ -149,7 +149,7 @@ def _watch(max_bytes: int) -> None:
 
     own = psutil.Process()
     parent = own.ppid()
-    while own.memory_info().rss < max_bytes and os.getppid() == parent and psutil.pid_exists(parent):
+    while own.memory_info().rss < max_bytes and own.ppid() == parent and psutil.pid_exists(parent):
         time.sleep(_POLL_S)
     os._exit(_OUT_OF_MEMORY)
 
