@@ -34,7 +34,7 @@ UNCHANGED = FRAMES - CHANGED
 
 @pytest.fixture(autouse=True)
 def _short_segments_and_own_records(monkeypatch, tmp_path):
-    monkeypatch.setattr(record, "state_dir", lambda: tmp_path / "home")
+    monkeypatch.setattr(record, "private_dir", lambda name: tmp_path / "home" / name)
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(12, 1))
 
 
