@@ -44,7 +44,7 @@ def main() -> None:
     """Write the clip in each style as tiles of one video, which keeps them in sync."""
     variants = zip(*(list(read_frames(DEMO, style)) for style in STYLES), strict=True)
     grids = (np.vstack([np.hstack(four[:2]), np.hstack(four[2:])]) for four in variants)
-    write_video(grids, STATIC / "looks.mp4", (2 * SIZE[0], 2 * SIZE[1]), 28)  # every browser decodes 1080p
+    write_video(grids, STATIC / "looks.mp4", (2 * SIZE[0], 2 * SIZE[1]), 29)  # every browser decodes 1080p
 
 
 if __name__ == "__main__":
