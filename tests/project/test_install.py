@@ -55,7 +55,7 @@ def test_the_wheel_holds_the_package_and_no_tools_of_developers(wheel: Path) -> 
         for path in (ROOT / "scenivid").rglob("*")
         if path.suffix
         in (".py", ".safetensors", ".md", ".html", ".toml", ".js", ".json", ".css", ".png", ".mp4")
-        or path.name in ("py.typed", "__init__.pyi")
+        or path.name in ("py.typed", "__init__.pyi", "record.txt")
         or (path.parent.name == "static" and path.is_file())
     }
     assert names == expected

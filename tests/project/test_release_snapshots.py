@@ -11,7 +11,7 @@ from small_runs import read_array
 import scenivid
 
 RELEASES = sorted(path.name.removesuffix(".tar.xz") for path in FORMATS.glob("*.*.*.tar.xz"))
-REDRAWN = {"1.5.0", "1.6.0", "1.7.0", "1.8.0", "1.9.0", "1.10.0", "2.0.0"}
+REDRAWN = {"1.5.0", "1.6.0", "1.7.0", "1.8.0", "1.9.0", "1.10.0", "2.0.0", "2.1.0"}
 """Releases whose default style is drawn differently now, so that their stopped runs begin again."""
 
 
