@@ -126,7 +126,7 @@ def run_case(sample: Case, folder: Path, patience: float) -> Outcome:
         left = set(folder.rglob("*")) - before - {output}
         if status == 0:  # an installed style, or the record for `--update`
             left -= {path for path in left if {"models", "renders"} & {*path.relative_to(folder).parts}}
-        left -= {folder / "models"}
+        left -= {folder / name for name in ("models", "compiled", "compiled/locks")}  # not their files
         finding = _classify(sample, status, log_text, left, output)
         return Outcome(finding, status, log_text, seconds)
     finally:

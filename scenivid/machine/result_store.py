@@ -11,11 +11,12 @@ import threading
 import zlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ScenividError
-from scenivid.machine.compiled_cache import analysis_cache
+from scenivid.machine.compiled_cache import CompiledCache, analysis_cache
 
 _PAGE_BYTES = 4096
 _LOCK_WAIT_S = 0.2
@@ -32,11 +33,14 @@ class ResultStore:
     def __init__(self, find_name: Callable[[], str]) -> None:
         """`find_name` returns the name of the file, or raises `OSError`."""
         self._find_name = find_name
-        self._cache = analysis_cache()
         self._path: Path | None = None
         self._connection: sqlite3.Connection | None = None
         self._may_open = True
         self._lock = threading.Lock()
+
+    @cached_property
+    def _cache(self) -> CompiledCache:
+        return analysis_cache()
 
     def read(self, key: bytes) -> bytes | None:
         """What was written under a key; None unless it is intact."""

@@ -17,12 +17,9 @@ from scenivid.errors import Cancelled
 
 INTERRUPTED = 130
 """Exit status after Ctrl-C, which Python raises as KeyboardInterrupt by itself."""
-if sys.platform == "win32":
-    KEYBOARD_SIGNALS = (signal.SIGINT, signal.SIGBREAK)
-    CANCEL_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
-else:
-    KEYBOARD_SIGNALS = (signal.SIGINT,)
-    CANCEL_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
+# Only Windows has SIGBREAK, and it lacks SIGHUP.
+KEYBOARD_SIGNALS = tuple(one for one in signal.Signals if one.name in ("SIGINT", "SIGBREAK"))
+CANCEL_SIGNALS = tuple(one for one in signal.Signals if one.name in ("SIGTERM", "SIGHUP", "SIGBREAK"))
 
 
 def ignore_keyboard_signals() -> None:
