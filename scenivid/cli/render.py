@@ -120,10 +120,10 @@ def _real_hint(report: Report, settings: StylizeSettings) -> str:
 def _is_new(hint: str) -> bool:
     """Whether the hint of this name has never been shown. The call records that it now is."""
     try:
-        (folder := state_dir() / "hints").mkdir(parents=True, exist_ok=True)
-        (folder / hint).touch(exist_ok=False)
-    except FileExistsError:
-        return False
+        if (mark := state_dir() / "hints" / hint).exists():
+            return False
+        mark.parent.mkdir(parents=True, exist_ok=True)
+        mark.touch()
     except (OSError, ScenividError):  # the home folder is read-only or missing, so every hint stays new
         pass
     return True

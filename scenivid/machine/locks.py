@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 import filelock
@@ -35,7 +35,8 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
     try:
         if removes:
             atomic.remove_at_exit(path)  # after Ctrl-C, a thread that is still busy never reaches `finally`
-        yield acquired
+        with nullcontext() if removes else atomic.call_at_exit(lock.release):
+            yield acquired
     finally:
         if removes:
             atomic.discard(path)  # before the release: filelock never locks an unlinked file

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 import odd_clips
 import pytest
+from systems import windows_lacks
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
@@ -76,6 +77,7 @@ def test_a_recorder_that_writes_seldom_is_waited_for(tmp_path: Path, monkeypatch
     assert frames + reader.frames_lost == 30 > frames
 
 
+@windows_lacks("way to replace an open file")
 def test_a_file_that_is_replaced_is_reported_to_be(tmp_path: Path) -> None:
     path, other = tmp_path / "a.mp4", tmp_path / "b.mp4"
     odd_clips.encoded(path, *odd_clips.H264)
