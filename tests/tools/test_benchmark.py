@@ -62,6 +62,7 @@ def test_only_missing_sections_are_measured(data, tmp_path, monkeypatch):
     monkeypatch.setattr(all_clips, "clip_rows", measure)
     monkeypatch.setattr(speed, "timing_rows", measure)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    monkeypatch.setattr(benchmark, "name_commit", lambda *_: "a commit")
     with pytest.raises(SystemExit, match="1"):
         run()
     assert run() == run() == {"timing": 2, "clips": 3}
@@ -94,6 +95,7 @@ def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkey
     monkeypatch.setattr(all_clips, "measure_clip", measure_clip)
     monkeypatch.setattr(all_clips, "open_workers", lambda: ThreadPoolExecutor(1))
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    monkeypatch.setattr(benchmark, "name_commit", lambda *_: "a commit")
     with pytest.raises(SystemExit, match="1"):
         benchmark.main(words)
     with monkeypatch.context() as later, pytest.raises(SystemExit, match="1"):
@@ -141,6 +143,7 @@ def test_a_comparison_resumes_at_the_next_style_and_keeps_its_renders(data, tmp_
 
     monkeypatch.setattr(programs.Program, "used", used)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    monkeypatch.setattr(benchmark, "name_commit", lambda *_: "a commit")
     with pytest.raises(SystemExit, match="130"):
         run("--before", other)
     assert not results.completed(results.load(tmp_path / "results.json"))
