@@ -32,7 +32,6 @@ from scenivid.engine.people.face_point import FacePoint, list_points, resolve_po
 from scenivid.engine.people.lineup import Lineup
 from scenivid.engine.request import Request
 from scenivid.engine.resume.encryption import read_key
-from scenivid.engine.resume.fingerprint import content_digest, sample_digest, stat_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
@@ -43,6 +42,7 @@ from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.roster import RosterEntry, match_person
 from scenivid.perception.people import PeopleModels
 from scenivid.video.container import is_pipe
+from scenivid.video.digests import content_digest, sample_digest, stat_digest
 from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import open_video
 from scenivid.video.reading.settings import ReadSettings

@@ -13,10 +13,11 @@ import os
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import Fingerprint, list_images, stat_digest
+from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.migration import migrate_fingerprint
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
+from scenivid.video.digests import list_images, stat_digest
 
 RECORDS_FOLDER = ".scenivid"
 FACES_FOLDER = "faces"

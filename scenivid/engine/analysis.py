@@ -5,11 +5,12 @@ from __future__ import annotations
 from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import DRAWING_VERSION, identify_input
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION
 from scenivid.machine.compiled_cache import analysis_cache, cut_cache, entry_name, matte_cache
 from scenivid.machine.result_store import ResultStore
 from scenivid.perception.recall import use_store
 from scenivid.video.container import is_pipe
+from scenivid.video.digests import identify_input
 
 
 def reuse_analysis(source: Path) -> AbstractContextManager[None]:

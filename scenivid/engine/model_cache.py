@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from scenivid.engine.people.face_point import FacePoint
-from scenivid.engine.resume.fingerprint import identify_input
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.style_source import find_model_source
@@ -20,6 +19,7 @@ from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import find_local
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import load_style
+from scenivid.video.digests import identify_input
 from scenivid.video.open import VideoScan, scan_video
 from scenivid.video.reading.damage import FileState
 from scenivid.video.reading.settings import ReadSettings

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import Fingerprint, stamp_digest
+from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.finished import find_result, load_finished, mark_finished
 from scenivid.engine.resume.work_folder import open_journal
 from scenivid.machine import atomic
 from scenivid.machine.compiled_cache import entry_name
 from scenivid.video.container import is_pipe
+from scenivid.video.digests import stamp_digest
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.video_track.segments import WorkDirectory
 from scenivid.video.writing.writer import is_standard_output

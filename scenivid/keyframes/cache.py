@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 
-from scenivid.engine.resume.fingerprint import content_digest, identify_by_samples, stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.compiled_cache import entry_name, model_cache
 from scenivid.machine.paths import private_dir
+from scenivid.video.digests import content_digest, identify_by_samples, stat_digest
 
 _DIGEST_SALT = 7
 """Part of every digest. It must not change: a resumed run recognises its inputs across releases by them."""

@@ -6,7 +6,7 @@ from dataclasses import asdict, replace
 import pytest
 
 from scenivid.engine.build import Request, build
-from scenivid.engine.resume.fingerprint import Fingerprint, file_digest
+from scenivid.engine.resume.fingerprint import Fingerprint
 from scenivid.engine.resume.journal import Journal, read_journal
 from scenivid.engine.resume.migration import migrate_journal
 from scenivid.engine.resume.model_files import identify_models
@@ -14,6 +14,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.perception import overlays
 from scenivid.styles.interface import Stylizer
+from scenivid.video.digests import file_digest
 from scenivid.weights import wheel
 
 

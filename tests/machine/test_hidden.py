@@ -9,9 +9,9 @@ from systems import only_windows_has
 
 import scenivid
 from scenivid.batch.sources import find_sources
-from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.keyframes.files import list_images
 from scenivid.machine.hidden import is_hidden
+from scenivid.video.digests import stat_digest
 from scenivid.video.reading.images.stills import frame_paths
 
 on_windows = only_windows_has("these attributes")

@@ -9,10 +9,10 @@ import pytest
 from systems import needs_links
 
 from scenivid.engine import StylizeSettings
-from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.keyframes.sheets.history import recall_sheets, remember_sheets
 from scenivid.machine import paths
 from scenivid.styles.paths import built_in_dir, find_local, models_dir
+from scenivid.video.digests import stat_digest
 
 DECODING_OF_1_10 = (
     "(None, None, 'auto', None, ReadSettings(max_pixels=200000000, deinterlace='auto', "

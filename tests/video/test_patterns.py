@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.engine.resume.fingerprint import stat_digest
 from scenivid.errors import InputError, OutputError
+from scenivid.video.digests import stat_digest
 from scenivid.video.open import open_video, probe
 
 SETTINGS = StylizeSettings(style="none", device="cpu")

@@ -11,7 +11,6 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.engine.analysis import cache_prefix
-from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.filters import to_uint8
@@ -21,6 +20,7 @@ from scenivid.machine.times import FrameStarts
 from scenivid.motion.consistency import working_size
 from scenivid.objects.sam import Image
 from scenivid.video.container import is_pipe
+from scenivid.video.digests import file_digest
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings

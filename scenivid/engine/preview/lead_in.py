@@ -25,7 +25,6 @@ from scenivid.engine.people.casting import open_surveyor
 from scenivid.engine.people.surveyor import Surveyor, can_survey
 from scenivid.engine.preview.cuts import STEP_S, find_last_cut, locate_edits
 from scenivid.engine.preview.footage import Footage, open_at, with_tone_map
-from scenivid.engine.resume.fingerprint import stamp_digest
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
@@ -36,6 +35,7 @@ from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.colour_tags import FULL, MATRIX_TAGS, output_tags
+from scenivid.video.digests import stamp_digest
 from scenivid.video.reading.reader import VideoReader
 
 _CHECKPOINTS = 24

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.engine.resume.fingerprint import input_files
 from scenivid.errors import InputError
+from scenivid.video.digests import input_files
 
 _BLOCKS = 64
 _BLOCK_BYTES = 2**14

@@ -21,13 +21,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.engine.default_style import resolve_default, with_default
-from scenivid.engine.resume.fingerprint import (
-    DRAWING_VERSION,
-    Fingerprint,
-    file_digest,
-    is_foreign_model,
-    weights_digest,
-)
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, is_foreign_model, weights_digest
 from scenivid.engine.settings import StylizeSettings, with_keyframes
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ScenividError
@@ -37,6 +31,7 @@ from scenivid.stages.shots import TRACKER_NAME, States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
+from scenivid.video.digests import file_digest
 from scenivid.video.image_order import DEFAULT_READING, UNSIGNED
 from scenivid.video.open import probe
 

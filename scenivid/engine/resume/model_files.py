@@ -6,9 +6,9 @@ from collections.abc import Container, Mapping
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
+from scenivid.video.digests import file_digest
 from scenivid.weights.extras import DINO, FACE_EMBEDDING
 
 

@@ -21,11 +21,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.engine.analysis import cache_prefix
-from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.machine.compiled_cache import cut_cache, entry_name, file_checksum
 from scenivid.pixels import Clip
 from scenivid.stages.analyse import cuts as detection
 from scenivid.video.colour_conversion import Lut
+from scenivid.video.digests import file_digest
 from scenivid.video.random_access import SEEK_DISTANCE, frame_index_at
 from scenivid.video.reading.reader import VideoReader, thumbnail_info, thumbnail_size
 from scenivid.video.reading.settings import ReadSettings

@@ -21,19 +21,14 @@ from typing import Any
 
 import av
 
-from scenivid.engine.resume.fingerprint import (
-    DRAWING_VERSION,
-    Fingerprint,
-    digest_json,
-    list_images,
-    stat_digest,
-)
+from scenivid.engine.resume.fingerprint import DRAWING_VERSION, Fingerprint, digest_json
 from scenivid.engine.resume.journal import Boundary, ShotStart
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError, ScenividError, join_names
 from scenivid.machine import atomic
 from scenivid.machine.paths import private_dir
 from scenivid.options import LOOK_OPTIONS, OPTIONS
+from scenivid.video.digests import list_images, stat_digest
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_numbered
 

@@ -13,7 +13,6 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.engine.resume.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.geometry import Array
 from scenivid.keyframe_rendering.faces import index
@@ -29,6 +28,7 @@ from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser
 from scenivid.perception.people import PeopleModels
 from scenivid.pixels import Bitmap
+from scenivid.video.digests import file_digest
 from scenivid.weights.extras import FACE_LANDMARKER, YUNET
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 

@@ -11,11 +11,12 @@ from small_runs import read_array
 
 from scenivid import StylizeSettings, find_jobs, run_jobs, stylize
 from scenivid.engine.resume import fingerprint
-from scenivid.engine.resume.fingerprint import content_digest, identify_input, sample_digest, stat_digest
 from scenivid.engine.run import fingerprint_of
 from scenivid.keyframes.cache import cache_path
 from scenivid.machine.compiled_cache import file_stamp
 from scenivid.machine.paths import cached_by_file
+from scenivid.video import digests
+from scenivid.video.digests import content_digest, identify_input, sample_digest, stat_digest
 
 CEL = StylizeSettings("cel", device="cpu", inference_size="full")
 PLAIN = StylizeSettings("none", device="cpu")
@@ -95,9 +96,9 @@ def test_keyframes_are_tracked_again_in_a_replaced_source(tmp_path):
 @pytest.fixture
 def large(tmp_path, monkeypatch):
     """An image that counts as large, and whose samples miss its middle."""
-    monkeypatch.setattr(fingerprint, "_BLOCK_BYTES", 16)
-    monkeypatch.setattr(fingerprint, "_SAMPLED_BLOCKS", 2)
-    monkeypatch.setattr(fingerprint, "_MAX_QUICK_BYTES", 1)
+    monkeypatch.setattr(digests, "_BLOCK_BYTES", 16)
+    monkeypatch.setattr(digests, "_SAMPLED_BLOCKS", 2)
+    monkeypatch.setattr(digests, "_MAX_QUICK_BYTES", 1)
     return _write(tmp_path / "shots" / "photo.bmp", 0)
 
 
@@ -151,10 +152,10 @@ def test_the_samples_of_an_earlier_release_count_only_with_the_same_date(large):
 
 
 def test_a_large_source_is_read_once_and_a_large_sequence_only_on_request(tmp_path, monkeypatch):
-    monkeypatch.setattr(fingerprint, "_CACHED_BYTES", 1)
-    monkeypatch.setattr(fingerprint, "_MAX_QUICK_BYTES", 1)
+    monkeypatch.setattr(digests, "_CACHED_BYTES", 1)
+    monkeypatch.setattr(digests, "_MAX_QUICK_BYTES", 1)
     frames = _write(tmp_path / "frames" / "1.bmp", 0).parent
     digest = content_digest(frames)
-    fingerprint._cached_digest.cache_clear()
-    monkeypatch.setattr(fingerprint, "_hash_files", None)
+    digests._cached_digest.cache_clear()
+    monkeypatch.setattr(digests, "_hash_files", None)
     assert digest and (content_digest(frames), content_digest(frames, quick=True)) == (digest, "")
