@@ -39,9 +39,9 @@ _SPELLINGS = (
     ":hmsp",
 )
 _EXPRESSIONS = [
-    re.compile(rf"(?<!\d){''.join(_FIELDS[field] for field in spelling)}(?!\d)", re.IGNORECASE)
-    for spelling in _SPELLINGS
+    rf"(?i)(?<!\d){''.join(_FIELDS[field] for field in spelling)}(?!\d)" for spelling in _SPELLINGS
 ]
+"""They are compiled at their first use, since most runs have no image sequence."""
 _NUMBER = re.compile(r"\d+")
 _LAST_NUMBER = re.compile(r"(.*?)(\d+)\D*", re.DOTALL)
 _LAST_SECOND = 59
@@ -84,7 +84,8 @@ def read_dates(stems: Sequence[str]) -> dict[str, DatedName]:
         return max(times) - min(times)
 
     typical = sorted(stems)[len(stems) // 2] if stems else ""
-    readings = [_read_spelling(one, stems) for one in _EXPRESSIONS if _read_date(one.search(typical))]
+    expressions = map(re.compile, _EXPRESSIONS)
+    readings = [_read_spelling(one, stems) for one in expressions if _read_date(one.search(typical))]
     best = max(map(fit, readings), default=(0, 0))
     if 2 * best[0] <= len(stems):
         return {}
