@@ -63,24 +63,22 @@ class GeneratedFunction:
     """The machine code of a `kernels.generated_kernel`. A call releases the GIL.
 
     It is a C function, since Numba's wrapper for Python takes longer to compile than most of these bodies.
+    An entry is a plain object file, since loading one of Numba's libraries also parses its bitcode.
     """
 
     def __init__(self, symbol: str, emit: Callable[..., None], entry: bytes | None) -> None:
         with global_compiler_lock:
-            codegen = cpu_target.target_context.codegen()
-            if entry is None:
-                self._library = codegen.create_library(symbol)
-                self._library.enable_object_caching()
-                self._library.add_ir_module(_emit_module(self._library, symbol, emit))
-            else:
-                self._library = codegen.unserialize_library(serialize.loads(entry))
-            self._function = _TABLE_FUNCTION(self._library.get_pointer_to_function(symbol))
+            self._object_code = _compile_object(_emit_module(symbol, emit)) if entry is None else entry
+            engine = _object_engine()
+            engine.add_object_file(binding.ObjectFileRef.from_data(self._object_code))
+            engine.finalize_object()
+            self._function = _TABLE_FUNCTION(engine.get_function_address(symbol))
 
     def __call__(self, *integers: int) -> None:
         self._function(struct.pack(f"{len(integers)}N", *integers))
 
     def serialize(self) -> bytes:
-        return bytes(serialize.dumps(self._library.serialize_using_object_code()))
+        return self._object_code
 
 
 def describe_compiler() -> object:
@@ -101,8 +99,39 @@ def _describe_host() -> tuple[str, str, str]:
     return binding.get_process_triple(), binding.get_host_cpu_name(), features
 
 
-def _emit_module(library: Any, symbol: str, emit: Callable[..., None]) -> Any:
-    module = library.create_ir_module(symbol)
+@cache
+def _target_machine() -> Any:
+    """The processor for which Numba compiles, which its environment variables can change."""
+    codegen = cpu_target.target_context.codegen()  # it initializes LLVM, and registers the math functions
+    triple, processor, features = codegen.magic_tuple()
+    return binding.Target.from_triple(triple).create_target_machine(processor, features, opt=3, jit=True)
+
+
+@cache
+def _object_engine() -> Any:
+    """Links object files into this process. It is never freed, since it owns their memory."""
+    machine = _target_machine()
+    return binding.create_mcjit_compiler(binding.parse_assembly(""), machine)
+
+
+def _compile_object(source: ir.Module) -> bytes:
+    """Optimize the function and then the module, as Numba does. The passes determine the order of sums."""
+    machine = _target_machine()
+    options = binding.create_pipeline_tuning_options(speed_level=3)
+    options.loop_vectorization = False  # the code has explicit vectors
+    with binding.parse_assembly(str(source)) as module:
+        module.verify()
+        passes = binding.create_pass_builder(machine, options)
+        passes.getFunctionPassManager().run(module.get_function(source.name), passes)
+        passes = binding.create_pass_builder(machine, options)
+        passes.getModulePassManager().run(module, passes)
+        return bytes(machine.emit_object(module))
+
+
+def _emit_module(symbol: str, emit: Callable[..., None]) -> ir.Module:
+    module = ir.Module(symbol)
+    module.triple = binding.get_process_triple()
+    module.data_layout = str(_target_machine().target_data)
     function = ir.Function(module, ir.FunctionType(ir.VoidType(), [cgutils.intp_t.as_pointer()]), symbol)
     function.attributes.add("nounwind")
     builder = ir.IRBuilder(function.append_basic_block())

@@ -33,6 +33,8 @@ _COMPILER_FILES = ("kernels.py", "compiler.py", "dispatcher.py")
 """They determine how every kernel is compiled and stored."""
 compile_listeners: list[Callable[[str], None]] = []
 """Each is called with the full name of a kernel before that is compiled into the cache."""
+source_checksum = cache(file_checksum)
+"""Identifies a module that determines kernels. A run asks about the same few for each of them."""
 _LOADING = threading.RLock()
 _log = logging.getLogger(__name__)
 
@@ -176,7 +178,7 @@ def generated_kernel(emit: Callable[..., None], *parameters: object) -> Callable
     def build(name: str, entry: bytes | None) -> GeneratedFunction:
         return GeneratedFunction(f"scenivid_{name}", lambda *tools: emit(*tools, *parameters), entry)
 
-    identity = file_checksum(emit.__code__.co_filename), emit.__name__, parameters
+    identity = source_checksum(emit.__code__.co_filename), emit.__name__, parameters
     return _load_cached(identity, build, lambda is_kept: None)  # too quick for a message or for workers
 
 

@@ -13,8 +13,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.imaging.jit.kernels import generated_kernel
-from scenivid.machine.compiled_cache import file_checksum
+from scenivid.imaging.jit.kernels import generated_kernel, source_checksum
 
 Array = np.ndarray[Any, np.dtype[np.float32]]
 _AVX512 = 256
@@ -322,7 +321,7 @@ class _Emitter:
     emit: Callable[..., None]
 
     def __repr__(self) -> str:
-        return repr((self.emit.__name__, file_checksum(self.emit.__code__.co_filename), LANES))
+        return repr((self.emit.__name__, source_checksum(self.emit.__code__.co_filename), LANES))
 
 
 def _emit(ir: Any, cgutils: Any, builder: Any, table: Any, emitter: _Emitter, *parameters: object) -> None:
