@@ -160,7 +160,13 @@ def fill_covered(image: Plane, cover: Plane | Grey, sigma: float) -> Plane:
     if is_covered.all():
         return image
     around = masked_mean(image, np.asarray(~is_covered, np.float32), sigma)
-    return np.where(is_covered[..., None], around, image)
+    return np.asarray(cv.copyTo(around, is_covered.view(np.uint8), image.copy()))
+
+
+def median(samples: Plane) -> Plane:
+    """The median of at least one sample along the first axis. `np.median` takes several times as long."""
+    ordered = np.sort(samples, 0)
+    return np.asarray((ordered[(len(ordered) - 1) // 2] + ordered[len(ordered) // 2]) / 2)
 
 
 def fill_outlines(mask: Grey) -> Grey:

@@ -115,8 +115,11 @@ class SceneMap:
         lost = np.zeros(size, np.float32)
         for kind in list(SceneClass)[1:]:
             lost += denied[kind] * parts[PARSER_CLASSES[kind]].sum(0)
-            corrected[PARSER_CLASSES[kind]] *= 1 - inherited * denied[kind]
-        corrected[[members[0] for members in PARSER_CLASSES.values()]] += lost * shares
+            kept = 1 - inherited * denied[kind]
+            for member in PARSER_CLASSES[kind]:  # a list as the index would copy the planes twice
+                corrected[member] *= kept
+        for (first, *_), share in zip(PARSER_CLASSES.values(), shares, strict=True):
+            corrected[first] += lost * share
         rivals = [parser.SKIN, parser.CLOTHES]
         dressed = in_charge * resize_linear(self._rate_dressed(), size)
         corrected[rivals] = _doubt(corrected[rivals], dressed)
@@ -156,10 +159,11 @@ def map_size(matte_size: tuple[int, ...]) -> tuple[int, int]:
 
 
 def _doubt(parts: Plane, doubt: Plane) -> Plane:
-    """Lower the odds of the first class against the others. A parser that is certain still prevails."""
+    """Lower the odds of the first class against the others, in place. A certain parser still prevails."""
     withdrawn = _MOST_DOUBT * doubt * parts[0]
     total = parts.sum(0) + np.float32(1e-6)
-    return np.asarray(np.array([parts[0] - withdrawn, *parts[1:]]) * (total / (total - withdrawn)))
+    parts[0] -= withdrawn
+    return np.asarray(np.multiply(parts, total / (total - withdrawn), out=parts))
 
 
 def _find_small_figures(parts: Plane) -> Plane:

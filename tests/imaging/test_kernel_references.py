@@ -9,7 +9,7 @@ from scenivid.effects.sky import matte
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import blend
+from scenivid.imaging.filters import blend, median
 from scenivid.imaging.placement import add, evaluate, scale_and_add, update
 from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.resampling import halve, resize_linear
@@ -113,3 +113,9 @@ def test_noise_is_advected_as_by_a_periodic_remap():
     padded = np.pad(tile, ((0, 1), (0, 1), (0, 0)), "wrap")
     old, new = (cv2.remap(padded, one, None, cv2.INTER_LINEAR) for one in maps)
     close(anchor.advected(padded, (12, 20)), np.moveaxis(0.75 * old + 0.25 * new, 2, 0), 1e-4)
+
+
+@pytest.mark.parametrize("count", [1, 2, 7, 100])
+def test_median_equals_that_of_numpy(count):
+    samples = noise(count, 3)
+    np.testing.assert_array_equal(median(samples), np.median(samples, 0), strict=True)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import masked_mean, square_kernel
+from scenivid.imaging.filters import masked_mean, median, square_kernel
 from scenivid.imaging.geometry import Array, View, compose, invert, lerp, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.windows import find_window
@@ -74,7 +74,7 @@ class Cover:
         if not is_face.any():
             return cls(head, *planes.astype(np.float32))
         # A large cover shifts `Head.skin`, but not the median.
-        usual = np.median(head.relative[window][is_face][::_SAMPLE_STEP], 0)
+        usual = median(head.relative[window][is_face][::_SAMPLE_STEP])
         relative = head.relative[window] - usual
         tint = measure_tint(relative, usual - head.white)
         core = cv.erode(inside.view(np.uint8), square_kernel(_RIM * grid.unit)) > 0
@@ -84,7 +84,7 @@ class Cover:
         least_px = _LEAST_AREA * grid.unit**2
 
         lettering = inside & (head.thin_objects[window] > 0)
-        is_ink = head.source[window][..., :2].min(2) > _INK
+        is_ink = np.minimum(head.source[..., 0], head.source[..., 1])[window] > _INK
         patches = [one for one in _list_patches(lettering, core, least_px) if is_ink[one].mean() > _INKED]
         if (overlaid := inside & head.find_overlays(head.view)[window]).any():
             patches.append(overlaid)

@@ -20,7 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import RGB_MATRIX, conversions
-from scenivid.imaging.filters import masked_mean, square_kernel
+from scenivid.imaging.filters import masked_mean, median, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.windows import find_window
 from scenivid.stages.overlays.origins import Window
@@ -174,16 +174,18 @@ def _find_stickers(region: FaceRegion) -> Iterator[_Patch]:
 
 def _find_inks(region: FaceRegion) -> Iterator[_Ink]:
     """The most frequent colours first."""
-    colours = region.rgb[region.matte]
+    colours, pixels = region.rgb.reshape(-1, 3), np.flatnonzero(region.matte)
+    cells = (colours.take(pixels, 0) / _BIN).astype(np.intp) @ _BIN ** np.arange(3)
     for _ in range(_MOST_INKS):
-        cells = (colours // _BIN).astype(np.intp) @ _BIN ** np.arange(3)
         counts = np.bincount(cells, minlength=1)
         if counts.max() < _LEAST_AREA * region.reach**2:
             return
-        colour = np.median(colours[cells == counts.argmax()], 0)
-        ink = _Ink(colour, _measure_size(region.rgb - colour))
+        colour = median(colours[pixels[cells == counts.argmax()]])
+        row = np.tile(colour, (region.rgb.shape[1], 1))  # broadcasting over three channels is slow
+        ink = _Ink(colour, _measure_size(region.rgb - row))
         yield ink
-        colours = colours[_measure_size(colours - colour) > 2 * ink.tolerance]
+        is_other = ink.differences.take(pixels) > 2 * ink.tolerance
+        pixels, cells = pixels[is_other], cells[is_other]
 
 
 def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
@@ -192,19 +194,19 @@ def _find_patches(region: FaceRegion, ink: _Ink) -> list[_Patch]:
     count, labels, boxes, _ = cv.connectedComponentsWithStats(has_ink.view(np.uint8))
     is_sharp = cv.dilate(ink.differences, square_kernel(reach)) > ink.tolerance + _STEP
     border = has_ink & ~shrink(has_ink, 1)
-    sharp, whole = (np.bincount(labels[mask], minlength=count) for mask in (border & is_sharp, border))
     interior = shrink(has_ink, reach)
+    masks = border & is_sharp, border, interior
+    sharp, whole, inner = (np.bincount(labels[mask], minlength=count) for mask in masks)
     patches = []
     for label in np.flatnonzero(sharp > _SHARP * whole):
-        left, top, width, height, area = boxes[label]
+        left, top, width, height, area = boxes[label].tolist()
         window = np.s_[
             max(top - reach, 0) : top + height + reach, max(left - reach, 0) : left + width + reach
         ]
         pixels, rgb = labels[window] == label, region.rgb[window]
-        colour = np.median(rgb[pixels], 0)
-        inner = rgb[pixels & interior[window]]
-        is_thick = len(inner) >= _THICK * area
-        if not is_thick or _is_even(inner - colour):
+        colour = median(rgb[pixels])
+        is_thick = int(inner[label]) >= _THICK * area
+        if not is_thick or _is_even(rgb[pixels & interior[window]] - colour):
             patches.append(_Patch(window, pixels, colour, is_thick))
     return patches
 
@@ -253,7 +255,7 @@ def _fill_dark(region: FaceRegion, holes: Mask) -> Iterator[_Patch]:
     for label in range(1, count):
         window = find_window(labels == label, 2 * region.reach)
         pixels = labels[window] == label
-        colour = np.median(region.rgb[window][pixels], 0)
+        colour = median(region.rgb[window][pixels])
         if colour.max() < _DARK:
             yield _Patch(window, grow(pixels, 1), colour)
 
