@@ -38,10 +38,10 @@ from cast_recording import DrawnFace, crop, read_frames, record, render, skin_le
 from programs import HERE, stylize
 
 from scenivid.effects.layers import face_models
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.face_paths import FaceSearch
 from scenivid.perception.faces.appearance import CUES
 from scenivid.perception.people_parser import people_parser
-from scenivid.video.reading.settings import ReadSettings
 
 EDITS: dict[str, list[tuple[float, ...]]] = {
     "reels/food-market": [(1.6, 4.7, 6.8, 9.5, 11.6)],
@@ -111,7 +111,7 @@ def compare_reels(data: Path, trees: dict[str, Path], out: Path) -> results.Figu
 
 def crop_shot(clip: Path) -> list[np.ndarray]:
     """Every other frame of a clip's beginning, around its largest face."""
-    face = next(iter(FaceSearch(clip, Fraction(0), ReadSettings()).places.values()))
+    face = next(iter(FaceSearch(SourceAnalysis.open(clip), Fraction(0)).places.values()))
     shot = []
     for _, (_, frame) in zip(range(2 * _SHOT_FRAMES), read_frames(clip), strict=False):
         side = min(_SHOT_RADII * face.radius_y * len(frame), *frame.shape[:2])
@@ -150,7 +150,7 @@ def measure_cues(data: Path) -> None:
     assert models is not None, "run `scenivid weights fetch faces`"
     views = []
     for name in " ".join(_STRANGERS.values()).split():
-        search = FaceSearch(data / f"{name}.mp4", Fraction(0), ReadSettings())
+        search = FaceSearch(SourceAnalysis.open(data / f"{name}.mp4"), Fraction(0))
         views.append(search.read_appearance(next(iter(search.places)), models, people_parser()))
     means = np.nanmean([one.differences(other) for one, other in combinations(views, 2)], 0)
     for name, mean in zip(CUES, means, strict=True):

@@ -17,9 +17,9 @@ from cast_recording import DrawnFace, Recording, crop, read_frames, render, skin
 from programs import HERE
 
 import scenivid
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.face_paths import FacePlace, FaceSearch
 from scenivid.engine.people.surveyor import Surveyor
-from scenivid.video.reading.settings import ReadSettings
 
 SETS = {
     "tuning": """people/d0 people/s20 rooms/vlog-man-vest rooms/beige-door-man-bag
@@ -50,7 +50,7 @@ def read_images(path: Path) -> list[np.ndarray]:
 
 def find_faces(clip: Path, frame: int) -> list[FacePlace]:
     """The faces of a frame, largest first."""
-    return list(FaceSearch(clip, frame / scenivid.probe(clip).rate_hz, ReadSettings()).places.values())
+    return list(FaceSearch(SourceAnalysis.open(clip), frame / scenivid.probe(clip).rate_hz).places.values())
 
 
 def make_edit(clip: Path, path: Path) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import imageio_ffmpeg
 
 from scenivid.cli.bench.baselines import ResourceUsage, measure_command
-from scenivid.engine.analysis import forget_source
+from scenivid.engine.analysis.store import forget_source
 
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3

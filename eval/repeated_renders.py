@@ -16,7 +16,7 @@ from statistics import median
 from programs import HERE, stylize
 
 import scenivid
-from scenivid.engine.analysis import cache_prefix
+from scenivid.engine.analysis.store import cache_prefix
 from scenivid.machine.compiled_cache import analysis_cache
 
 _TRIAL = "--start", "20f", "--duration", "3f"

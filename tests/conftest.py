@@ -170,7 +170,7 @@ def _restore_process() -> Iterator[None]:
 @pytest.fixture(scope="session", autouse=True)
 def _store_no_analyses() -> Iterator[None]:
     """Many tests replace a network, whose results must not be stored. test_analysis.py turns the store on."""
-    with patch("scenivid.engine.analysis.use_store", nullcontext):
+    with patch("scenivid.engine.analysis.store.use_store", nullcontext):
         yield
 
 

@@ -24,7 +24,8 @@ from scenivid.batch.job_spec import BatchInputs, Job, JobLock
 from scenivid.batch.records import FACES_FOLDER
 from scenivid.cluster.pool import InlinePool, Task, WorkerContext, WorkerPool
 from scenivid.effects.layers import face_models
-from scenivid.engine.analysis import reuse_analysis
+from scenivid.engine.analysis.source import SourceAnalysis
+from scenivid.engine.analysis.store import reuse_analysis
 from scenivid.engine.build import plan_on_host
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.casting import open_surveyor
@@ -36,7 +37,15 @@ from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.resume.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.stage_list import host_parser
-from scenivid.errors import Cancelled, CheckpointError, ConfigError, OutputError, join_names, one_line
+from scenivid.errors import (
+    Cancelled,
+    CheckpointError,
+    ConfigError,
+    InputError,
+    OutputError,
+    join_names,
+    one_line,
+)
 from scenivid.machine import atomic
 from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.roster import RosterEntry, match_person
@@ -224,11 +233,12 @@ class _Casting:
         settings = source.settings
         at, extras = FacePoint.parse(place, settings.start), allow_face_models(settings)
         try:
-            path = self._cache.face_path(source.path, at, settings.reading, settings.lut, extras)
-        except ConfigError as exc:
+            analysis = SourceAnalysis.open(source.path, settings)
+            path = self._cache.face_path(analysis, at, extras)
+        except (ConfigError, InputError) as exc:
             raise ConfigError(f"--character {source.name}:{exc}") from exc
-        with open_video(source.path, how=settings.reading) as reader:
-            request = Request(settings, (reader.info.height, reader.info.width), model_cache=self._cache)
+        info = analysis.reader.info
+        request = Request(settings, (info.height, info.width), model_cache=self._cache)
         return path.read_appearance(self._models, host_parser(request, plan_on_host(request)))
 
     def _survey(self, sources: Iterable[_Source]) -> None:

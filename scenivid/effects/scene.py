@@ -77,6 +77,8 @@ class Scene:
     """The opacity of the source's captions and logos, 0..255 at any size, if the plan has `overlays`."""
     optional: frozenset[str] = frozenset()
     """As in `Effects`."""
+    decided: dict[str, Any] = field(default_factory=dict)
+    """Layers add the fields of `ShotState` that they decide."""
 
     @property
     def display_size(self) -> tuple[int, int]:

@@ -16,10 +16,10 @@ from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.objects.chosen import ObjectTracks
 from scenivid.engine.people.face_point import parse_character
 from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
+from scenivid.engine.preview.shot_log import ShotLog
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models, identify_models
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.stage_list import composite_stage, host_parser, list_stages, persons_stage
 from scenivid.engine.style_source import (
     KeyframeSource,
@@ -100,11 +100,9 @@ def build(request: Request) -> Chain:
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
     listed = None
-    if (reader := request.reader or request.origin) and (model is not None or request.own_flicker):
-        listed = SourceCuts.watch(reader, settings.reading, settings.lut).begins_shot
-    shots = ShotTracker(
-        lengths, bool(decides_for_shots), request.shot.transitions, request.known_cuts, listed
-    )
+    if (model is not None or request.own_flicker) and (analysis := request.open_analysis()):
+        listed = analysis.watch().begins_shot
+    shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.handover, request.known_cuts, listed)
     resolved = {
         "device": device.name,
         "flow": "none",
@@ -165,6 +163,7 @@ def build(request: Request) -> Chain:
         fallback,
         Delay(partial(LookAhead, block), request.work_folder) if block else None,
         characters,
+        ShotLog.for_run(request, plan, landmarks),
     )
 
 

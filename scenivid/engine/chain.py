@@ -16,6 +16,7 @@ from typing import Any
 from scenivid.engine.delay import Delay
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.observer import serial_parts
+from scenivid.engine.preview.shot_log import ShotLog
 from scenivid.machine.cores import Threads
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
@@ -58,6 +59,8 @@ class Chain:
     """For a colour memory that looks ahead."""
     characters: tuple[str, ...] = ()
     """As in `Report`."""
+    log: ShotLog | None = None
+    """Stores what was decided in each frame."""
 
     @property
     def stored(self) -> bool:
@@ -76,7 +79,7 @@ class Chain:
     @property
     def boundary_scan(self) -> Chain:
         """A chain that finds the same shots and segments, but stylizes nothing."""
-        return replace(self, stages=self.scan_stages, delay=None)
+        return replace(self, stages=self.scan_stages, delay=None, log=None)
 
     def parts(self, clips: Iterable[Clip | StoredClip], first: int = 0) -> Generator[Part, None, None]:
         """Turn clips of `batch` frames into input for the stages, numbering the frames from `first`."""
@@ -103,6 +106,8 @@ class Chain:
             if self.fallback
             else start(parts, serial=self.serial, wrap=self.backend.wrap)
         ) as results:
+            if self.log is not None:
+                results = self.log.record_all(results)
             if self.delay is None:
                 yield map(self._collect, results)
             else:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from contextvars import ContextVar
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -19,12 +20,12 @@ from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import find_local
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import load_style
-from scenivid.video.digests import identify_input
 from scenivid.video.open import VideoScan, scan_video
 from scenivid.video.reading.damage import FileState
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
+    from scenivid.engine.analysis.source import SourceAnalysis
     from scenivid.engine.people.face_paths import FacePath
 
 T = TypeVar("T")
@@ -106,25 +107,16 @@ class ModelCache:
         return self._last_scan[1]
 
     def face_path(
-        self,
-        source: Path,
-        point: FacePoint,
-        reading: ReadSettings,
-        lut: Path | None,
-        extras: Collection[str],
-        cut_edits: Mapping[int, bool] | None = None,
-        follows_head: bool = False,
+        self, source: SourceAnalysis, point: FacePoint, extras: Collection[str], follows_head: bool = False
     ) -> FacePath:
         """As `FacePath` or `HeadPath`, with their errors. It is cached, so that previews continue it."""
         from scenivid.engine.people.face_paths import FacePath
         from scenivid.engine.people.head_paths import HeadPath
 
         kind = HeadPath if follows_head else FacePath
-        edits = frozenset((cut_edits or {}).items())
-        return self._once(
-            (source, identify_input(source), point, reading, lut, frozenset(extras), edits, kind),
-            lambda: kind(source, point, reading, lut, extras, cut_edits),
-        )
+        edits = frozenset(source.edits.items())
+        key = source.reader.info.path, source.name_entry(), point, frozenset(extras), edits, kind
+        return self._once(key, lambda: kind(replace(source), point, extras))  # with its own search for cuts
 
     def forget_face_paths(self, only_deleted: bool = False) -> None:
         """Drop the tracked faces, by which people can be recognized: all, or those of deleted sources."""

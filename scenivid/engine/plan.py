@@ -292,6 +292,11 @@ class _Planner:
         return replace(plan, colour_memory=ColourMemoryPlan(length_s, block))
 
 
+def parses_in_bf16(settings: StylizeSettings, plan: Plan) -> bool:
+    """A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU."""
+    return plan.drawing is not None and settings.precision != "fp32"
+
+
 def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[float, Effects]:
     """The darkness of the outlines, and the effects, which include the width of a drawing's lines."""
     ink = settings.ink if settings.ink is not None else model.ink or 0.0

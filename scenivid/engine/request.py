@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from scenivid.effects.outcomes import Outcomes
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shot_state import ShotState
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
+from scenivid.stages.shot_state import ShotState
 from scenivid.stages.shots import KnownCuts, SegmentLengths
 from scenivid.styles.interface import Stylizer
 from scenivid.video.reading.settings import ReadSettings
@@ -50,8 +51,8 @@ class Request:
     """None makes the whole run one segment."""
     known_cuts: KnownCuts | None = None
     """The shots of a run with several looks, each of which is rendered without the frames before it."""
-    cut_edits: Mapping[int, bool] = field(default_factory=dict)
-    """The frames at which the entries of `--shots` add (True) or remove (False) a cut."""
+    cut_edits: Mapping[int, bool] | None = None
+    """The run's `SourceAnalysis.edits`, if the settings are those of one of its shots."""
     model_cache: ModelCache = field(default_factory=default_cache)
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""
@@ -94,3 +95,10 @@ class Request:
     def reading(self) -> ReadSettings:
         """How to open the source again, or a mask."""
         return replace(self.settings.reading, known_orders=self.known_orders)
+
+    def open_analysis(self) -> SourceAnalysis | None:
+        """A new one for each user, since they run in different threads; None for live input."""
+        if (reader := self.reader or self.origin) is None:
+            return None
+        analysis = SourceAnalysis.of(reader, self.settings)
+        return replace(analysis, reading=self.reading, edits=self.cut_edits or analysis.edits)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.settings import EFFECTS
-from scenivid.engine.analysis import reuse_analysis
+from scenivid.engine.analysis.store import reuse_analysis
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.clip_supply import ClipSupply, count_frames

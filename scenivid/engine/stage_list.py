@@ -7,9 +7,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.layers import Grading
-from scenivid.engine.later_frames import read_later_frames
+from scenivid.engine.analysis.later_frames import read_later_frames
 from scenivid.engine.loading import Models
-from scenivid.engine.plan import Plan
+from scenivid.engine.plan import Plan, parses_in_bf16
 from scenivid.engine.request import Request
 from scenivid.engine.style_source import find_model_source
 from scenivid.motion.dis import Dis
@@ -147,7 +147,7 @@ def analysis_stages(
                 plan.format.size,
                 request.pixel_aspect,
                 precise,
-                _parses_in_bf16(request, plan),
+                parses_in_bf16(request.settings, plan),
                 holds=not precise,
                 parser=people_parser.cuda_parser(request.device) if _is_on_cuda(request, plan) else None,
                 is_painted=bool(persons and persons.mixer),
@@ -241,7 +241,7 @@ def composite_stage(
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
         face_models_note=face_models_note,
-        later_frames=read_later_frames(request),
+        later_frames=read_later_frames(request.open_analysis()),
         device=str(request.device) if _is_on_cuda(request, plan) else None,
         scene_model=host_scene(request, plan, models) if models and plan.layered else None,
         cuts_out=settings.outside == "transparent",
@@ -250,18 +250,18 @@ def composite_stage(
 
 def host_parser(request: Request, plan: Plan) -> people_parser.Parser:
     """The people parser with which a run looks at heads."""
-    return people_parser.people_parser(_parses_in_bf16(request, plan))
+    return people_parser.people_parser(parses_in_bf16(request.settings, plan))
 
 
 def host_overlays(request: Request, plan: Plan) -> overlays.OverlayNetwork:
     """The overlay network on the CPU."""
-    return overlays.overlay_network(_parses_in_bf16(request, plan))
+    return overlays.overlay_network(parses_in_bf16(request.settings, plan))
 
 
 def host_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
     """The scene model on the CPU; None if its encoder is missing."""
     encoder = models.files.get(DINO.name)
-    return open_scene_model(encoder, _parses_in_bf16(request, plan)) if encoder else None
+    return open_scene_model(encoder, parses_in_bf16(request.settings, plan)) if encoder else None
 
 
 def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel | None:
@@ -292,8 +292,3 @@ def _overlay_grade(request: Request) -> Grade | None:
 
 def _is_on_cuda(request: Request, plan: Plan) -> bool:
     return plan.tensors and str(request.device).startswith("cuda")
-
-
-def _parses_in_bf16(request: Request, plan: Plan) -> bool:
-    """A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU."""
-    return plan.drawing is not None and request.settings.precision != "fp32"

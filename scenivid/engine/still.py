@@ -6,12 +6,11 @@ from dataclasses import replace
 
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shot_state import ShotState
 from scenivid.machine.cores import use_threads
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.shot_state import ShotState
 from scenivid.video.reading.reader import VideoReader
 
 
@@ -49,7 +48,6 @@ def stylize_frame(
         model_cache=cache or ModelCache(),
         pixel_aspect=pixel_aspect,
         origin=origin,
-        cut_edits=locate_edits(origin.info.path, settings) if origin else {},
         shot=shot or ShotState(),
         still=still,
     )

@@ -15,21 +15,20 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
-from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.settings import StylizeSettings, merge_settings, resolve_times
-from scenivid.engine.shot_state import ShotState
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_flags
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.shot_state import ShotState
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
@@ -116,9 +115,8 @@ def stylize_clips(
 
     `Request` describes the other arguments. The stages are built for the size and depth of the first clip.
     """
-    edits = locate_edits(origin.info.path, settings) if origin else {}
     if source := reader or origin:  # it is read before the stages are built
-        SourceCuts.watch(source, settings.reading, settings.lut, edits)
+        SourceAnalysis.of(source, settings).watch()
     with closing(_as_generator(clips)) as rest:
         if (first := next(rest, None)) is None:
             raise InputError("the source has no frames")
@@ -134,7 +132,7 @@ def stylize_clips(
         )
         own_flicker = reader is not None and has_own_flicker(settings, reader.info.path)
         request = replace(request, pixel_aspect=pixel_aspect, origin=origin, own_flicker=own_flicker)
-        chain = build(replace(request, shot=shot or ShotState(), cut_edits=edits))
+        chain = build(replace(request, shot=shot or ShotState()))
         batches = _batch_clips(clips, chain.batch)
         with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
             for batch in results:

@@ -14,10 +14,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, match_frames
 from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import DataError, InputError, count_noun
 from scenivid.evaluation.warping import Flow, Frames, to_bitmap
 from scenivid.imaging.colour import LUMA_601
@@ -124,7 +124,7 @@ class LockstepReader:
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
         self._readers, self._max_frames = readers, window.max_frames
-        self._cuts = SourceCuts.watch(readers[0], window.reading)
+        self._cuts = SourceAnalysis(readers[0], window.reading).watch()
         self.notes = order_notes(*(reader.info for reader in readers))
         """Messages for the user about the order of images, and about stretched and unmatched frames."""
         for reader in readers[1:]:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.exports.compare import CENTRE, Focus, Framing
 from scenivid.exports.frame_pairs import display_frames
 from scenivid.imaging.planes import Plane, cv
@@ -21,7 +21,6 @@ from scenivid.perception.people_parser import ANIMAL, GLASSES, HAT, people_parse
 from scenivid.pixels import Pixels
 from scenivid.progress import Meter
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.reading.settings import ReadSettings
 
 _INTERVAL_S = 0.25
 """Time between two searches."""
@@ -74,7 +73,7 @@ class _Search:
 def follow_person(reader: VideoReader, meter: Meter) -> Focus:
     """Find a smooth path for the crop in each shot. Shots without a subject are centred."""
     shots: list[list[_Search]] = []
-    cuts = SourceCuts.watch(reader, ReadSettings())
+    cuts = SourceAnalysis(reader).watch()
     last_head = None
     progress = meter.begin("finding people")
     for count, frame in enumerate(display_frames(reader), 1):

@@ -22,8 +22,8 @@ from typing import Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.settings import StylizeSettings, resolve_times, with_keyframe_time, with_keyframes
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframe_rendering.storage import SPANS_ENTRY, save_index
@@ -283,7 +283,7 @@ def _find_elsewhere(
     frame_at = FrameClock(request.source, settings.reading).starts.frame_at
     first, last = frame_at(scan.shot_starts[0]), frame_at(scan.end)
     with open_video(request.source, settings.decoder, None, None, settings.reading) as reader:
-        cuts = SourceCuts(reader, settings.reading, settings.lut)
+        cuts = SourceAnalysis(reader, settings.reading, settings.lut).cuts
         return [
             keyframe
             for keyframe, frame in zip(keyframes, map(frame_at, times), strict=True)

@@ -13,8 +13,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
 from scenivid.keyframe_rendering.correspondences import Correspondences
@@ -204,7 +204,7 @@ def scan_video(
     thumbnails, starts, stride = list[ScanThumbnail](), list[Fraction](), 1
     with open_video(source, settings.decoder, settings.start, settings.duration, settings.reading) as reader:
         conversion, info = ColourConversion(reader.info, lut=settings.lut), reader.info
-        cuts = SourceCuts.watch(reader, settings.reading, settings.lut)
+        cuts = SourceAnalysis(reader, settings.reading, settings.lut).watch()
         transitions = TransitionDetector()
         time, times, cells = Fraction(0), array("d"), list[Bitmap]()
         for number, clip in enumerate(reader.clips(1)):

@@ -6,9 +6,10 @@ import logging
 from dataclasses import replace
 from pathlib import Path
 
+from scenivid.engine.analysis.cuts import SourceCuts
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.settings import StylizeSettings, shot_entries
-from scenivid.engine.shots.cuts import SourceCuts
-from scenivid.engine.shots.entries import ShotEntry, errors_at, list_edits, locate_entries
+from scenivid.engine.shots.entries import ShotEntry, errors_at, locate_entries
 from scenivid.engine.shots.looks import settings_for_entry
 from scenivid.errors import ConfigError
 from scenivid.keyframe_rendering.coverage import read_keyframes
@@ -37,7 +38,7 @@ def track_entries(source: Path, settings: StylizeSettings) -> StylizeSettings:
         return settings
     pending = []
     with open_video(source, settings.decoder, None, None, settings.reading) as reader:
-        cuts = SourceCuts(reader, settings.reading, settings.lut, list_edits(located))
+        cuts = SourceAnalysis.of(reader, settings).cuts
         for frame, entry in located:
             if not entry.painted or cuts.separate(frame, window[0]) or cuts.separate(window[-1], frame):
                 continue

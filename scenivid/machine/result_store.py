@@ -56,13 +56,23 @@ class ResultStore:
         self._execute("REPLACE INTO results VALUES (?, ?)", [key, zlib.compress(key + content, 1)])
 
     def close(self) -> None:
-        """Close the file, and remove those of other sources if the cache has become too large."""
+        """Close the file, and remove those of other sources if the cache has become too large.
+
+        The file of a source that was replaced or deleted meanwhile is removed too.
+        """
         with self._lock:
             self._may_open = False
+            if self._connection is not None and not self._is_source_unchanged():
+                self._discard()
             if self._connection is not None:
                 self._connection.close()
                 self._connection = None
                 self._cache.trim()
+
+    def _is_source_unchanged(self) -> bool:
+        with suppress(OSError):
+            return self._path is not None and self._path.name == self._find_name()
+        return False
 
     def _execute(self, statement: str, values: Sequence[bytes]) -> list[Any]:
         with self._lock:
@@ -93,7 +103,7 @@ class ResultStore:
         os.utime(self._path)
 
     def _discard(self) -> None:
-        """Delete a damaged file, so that the next run begins another."""
+        """Delete the file, so that the next run begins another."""
         if self._connection is not None and self._path is not None:
             self._connection.close()
             self._connection = None

@@ -79,10 +79,6 @@ class People:
         """What the tracker needs for the next frame."""
         return replace(self, heads={})
 
-    def without_faces(self) -> People:
-        """What holds at any frame size. A tracker that continues from it finds the faces again."""
-        return People(tuple(replace(person, track=None) for person in self.persons))
-
     def is_idle(self, matte: Matte | None) -> bool:
         """Whether there is nobody to follow into the next frame, and it needn't be searched."""
         return not (self.persons or self.faces or is_worth_searching(matte, self.frames))

@@ -39,9 +39,13 @@ def use_store(store: ResultStore) -> Iterator[None]:
         _store.reset(token)
 
 
+def active_store() -> ResultStore | None:
+    return _store.get()
+
+
 def recall(network: str, image: Array, run: Callable[[], Sequence[Array]]) -> list[Array]:
     """The arrays that `run` computes from `image`. `network` names all else that determines them."""
-    if (store := _store.get()) is None:
+    if (store := active_store()) is None:
         return _run(run)
     digest = hashlib.sha256(f"{network} {image.dtype} {image.shape}".encode())
     digest.update(np.ascontiguousarray(image).data)

@@ -8,14 +8,14 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.anime.drawing.exposure import Adaptation, Reading, expose, meter
+from scenivid.anime.drawing.exposure import Adaptation, Light, Reading, expose, meter
 from scenivid.anime.drawing.tone import set_tone
-from scenivid.imaging.fields import Value, resize_to, split
+from scenivid.imaging.fields import Value, split
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.trees import map_leaves
 from scenivid.perception.matte import Matte
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Part, with_state
+from scenivid.stages.frame import Part, with_decided, with_state
 from scenivid.stages.pipeline import Stage, Step
 
 
@@ -27,8 +27,8 @@ class Expose(Stage):
     amount: float
     layered: bool
     """Whether the frames have a matte."""
-    first: Adaptation | None = None
-    """In a preview, the light that a whole run has at the first frame, as arrays."""
+    first: tuple[Light, Light] | None = None
+    """In a preview, the `ShotState.light` of the first frame."""
     automatic: bool = True
     """False keeps the filmed light."""
     workers: int = 1
@@ -36,11 +36,6 @@ class Expose(Stage):
     provides = "light"
     needs = ("analysis",)
     uses = ("matte", "overlays", "headroom", "persons")
-
-    @property
-    def adaptation(self) -> Adaptation | None:
-        """The light of the shot after the latest frame."""
-        return self._state[0] if self._state else None
 
     def steps(self) -> list[Step]:
         return [Step(self._meter), Step(self._adapt, ordered=True), Step(self._correct)]
@@ -81,6 +76,7 @@ class Expose(Stage):
             time_s = float(pts)
             lights.append(adaptation.light)
         self._state = adaptation, time_s
+        part = with_decided(part, light=adaptation and (adaptation.smoothed, adaptation.target.light))
         return with_state(replace(part, light=self.backend.stack(lights)), self), subjects
 
     def _correct(self, lit: tuple[Part, Value]) -> Part:
@@ -100,11 +96,9 @@ class Expose(Stage):
             warp(adaptation.target.thumbnail, slice(index, index + 1)), entered[index]
         )
 
-    def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:
-        """Convert an adaptation to this backend, and to the size of the frame that gave `reading`."""
-        first = map_leaves(lambda field: self.backend.upload([field]), first)
-        thumbnail = resize_to(first.target.thumbnail, reading.thumbnail.shape[-2:])
-        return replace(first, target=replace(first.target, thumbnail=thumbnail), thumbnail=reading.thumbnail)
+    def _adopt(self, first: tuple[Light, Light], reading: Reading) -> Adaptation:
+        smoothed, target = (map_leaves(lambda field: self.backend.upload([field]), one) for one in first)
+        return Adaptation(smoothed, replace(reading, light=target), reading.thumbnail)
 
 
 def _stack_planes(matte: Matte) -> Plane:

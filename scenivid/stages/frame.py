@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.likeness import Heads
@@ -25,6 +25,7 @@ from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.colour_memory.light_response import RecentLight
 from scenivid.stages.overlays.tracking import Overlays
 from scenivid.stages.pipeline import Stage
+from scenivid.stages.shot_state import ShotState
 from scenivid.stages.shots import SegmentEdges
 
 if TYPE_CHECKING:
@@ -86,6 +87,8 @@ class Frame:
     """The output frame, from `Finish` on."""
     observations: tuple[Observation | RecentLight, ...] = ()
     """What the colour memory knows about the frame, if the run looks ahead."""
+    decided: ShotState = ShotState()
+    """What the stages have decided in this frame, for previews of it."""
 
     @property
     def cuts(self) -> tuple[bool]:
@@ -131,6 +134,11 @@ def rgb_to_planes(image: PlanarImage, matrix: colour.Matrix, full_chroma: bool =
     """Convert [3 or 4, h, w] to planes. A fourth channel is the line field, which is not copied."""
     luma, chroma = colour.to_planes(image[:3], matrix, full_chroma)
     return Planes(luma, chroma, image[3] if len(image) > 3 else None)
+
+
+def with_decided(part: _Part, **decided: Any) -> _Part:
+    """Set fields of `Frame.decided`. A batch has none."""
+    return replace(part, decided=replace(part.decided, **decided)) if isinstance(part, Frame) else part
 
 
 def with_state(part: _Part, stage: Stage) -> _Part:

@@ -108,13 +108,13 @@ class ShotTracker:
         self,
         lengths: SegmentLengths | None = None,
         transitions: bool = False,
-        first: TransitionDetector | None = None,
+        first: Handover | None = None,
         known: KnownCuts | None = None,
         listed: Callable[[Fraction], bool] | None = None,
     ) -> None:
         """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover.
 
-        In a preview, `first` is the state of the detection that a whole run has after the first frame.
+        In a preview, `first` is the handover that a whole run has in the first frame.
         The cuts are those that are `known` with their lead-ins, or else those `listed` for the source.
         Only frames without a source, such as a camera's, are searched here.
         """
@@ -156,7 +156,8 @@ class ShotTracker:
         if self._transitions is not None:
             content = small[bars.content(luma.size, small.shape[:2])]
             if self._first:
-                self._transitions, self._first = self._first, None
+                self._transitions = TransitionDetector.resume(content, float(time_s), self._first)
+                self._first = None
             elif lead_in:
                 self._transitions = TransitionDetector.begin_shot(content, float(time_s), lead_in.transition)
             else:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from dataclasses import asdict
 from fractions import Fraction
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from scenivid.anime.survey import Survey
 from scenivid.effects.layers import face_models
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import FacePoint, list_points, split_namings
-from scenivid.engine.preview.cuts import locate_edits
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
 from scenivid.perception.faces.roster import match_person
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def describe_faces(
-    source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, survey: Survey
+    source: SourceAnalysis, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, survey: Survey
 ) -> list[dict[str, Any]]:
     """Describe the faces in a frame, from left to right, who each is, and which of the points mean it.
 
@@ -38,7 +37,7 @@ def describe_faces(
     from scenivid.engine.people.named_faces import find_roles
 
     extras = allow_face_models(settings)
-    search = FaceSearch(source, time_s, settings.reading, extras=extras)
+    search = FaceSearch(source, time_s, extras)
     kept, chosen, named = _open_paths(source, settings, cache)
     sightings = {point: path.at(time_s) for point, path in chosen.items() if path.is_near(time_s)}
     models = face_models([], extras)
@@ -83,7 +82,7 @@ def list_portraits(survey: Survey) -> list[FacePoint]:
 
 
 def reach_chosen_faces(
-    source: Path, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, deadline: float
+    source: SourceAnalysis, time_s: Fraction, settings: StylizeSettings, cache: ModelCache, deadline: float
 ) -> bool:
     """As `FacePath.reach`, for the kept faces, the named ones of that shot, and the characters nearby."""
     if not settings.effects.faces:
@@ -95,19 +94,15 @@ def reach_chosen_faces(
 
 
 def _open_paths(
-    source: Path, settings: StylizeSettings, cache: ModelCache
+    source: SourceAnalysis, settings: StylizeSettings, cache: ModelCache
 ) -> tuple[dict[str, FacePath], dict[str, FacePath], list[NamedFace]]:
     """The paths of the kept faces and of those with choices, by their points, and the named faces."""
     if not list_points(settings.keep_face, settings.character):
         return {}, {}, []
     from scenivid.engine.people.named_faces import locate_named_faces, open_chosen_path
 
-    extras, edits = allow_face_models(settings), locate_edits(source, settings)
-
     def open_path(point: str, follows_head: bool) -> FacePath:
-        return cache.face_path(
-            source, FacePoint.parse(point), settings.reading, None, extras, edits, follows_head
-        )
+        return cache.face_path(source, FacePoint.parse(point), allow_face_models(settings), follows_head)
 
     named = locate_named_faces(settings.character, open_path)
     chosen = list_points(None, split_namings(settings.character)[0])

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -11,12 +11,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.build import select_device
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.source import ObjectSource
 from scenivid.engine.objects.track import ObjectTrack
-from scenivid.engine.preview.cuts import locate_edits
-from scenivid.engine.preview.footage import open_at
+from scenivid.engine.preview.footage import open_analysis, open_at
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Grey
@@ -50,8 +49,7 @@ class ObjectFinder:
 
     def reach(self, source: SourceFile, time_s: Fraction, settings: StylizeSettings) -> None:
         """Cache the mattes of the settings' objects in one frame. Following them there delays no click."""
-        edits = locate_edits(source.path, settings)
-        picker = _open_picker(source.path, source, settings.lut, settings.device, edits)
+        picker = ObjectPicker(open_analysis(source, settings), str(select_device(settings.device)))
         frame = picker.source.frame_at(time_s)
         for text in settings.object or ():
             selection = ObjectEdit.parse(text).selection
@@ -67,8 +65,7 @@ class ObjectFinder:
         `settings` are the `Choices.settings`, which lack the trimmed range.
         """
         start = exact_time(choices.start)
-        edits = locate_edits(source.path, settings)
-        picker = _open_picker(source.path, source, settings.lut, settings.device, edits)
+        picker = ObjectPicker(open_analysis(source, settings), str(select_device(settings.device)))
         frames = picker.source.starts.window(start, exact_time(choices.duration))
         selections = {ObjectEdit.parse(text, start).selection for text in settings.object or ()}
         counts = [len(frames)] * len(selections)
@@ -90,9 +87,7 @@ def encode_matte(matte: Grey) -> bytes:
     return cv2.imencode(".png", np.dstack([np.full_like(matte, 255)] * 3 + [matte]))[1].tobytes()
 
 
-def _open_picker(
-    path: Path, source: SourceFile, lut: Path | None, device: str, cut_edits: Mapping[int, bool] | None = None
-) -> ObjectPicker:
+def _open_picker(path: Path, source: SourceFile, lut: Path | None, device: str) -> ObjectPicker:
     """`path` is that of `source`, for `cached_by_file`."""
     with open_at(source, None) as reader:
-        return ObjectPicker(ObjectSource(reader, source.reading, lut, cut_edits), str(select_device(device)))
+        return ObjectPicker(SourceAnalysis(reader, source.reading, lut), str(select_device(device)))

@@ -19,17 +19,17 @@ import numpy as np
 from scenivid.anime.survey import Survey
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.people.face_point import list_points, split_namings
-from scenivid.engine.preview.footage import open_at
+from scenivid.engine.preview.footage import open_analysis, open_at
 from scenivid.engine.preview.lead_in import LeadIn
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shot_state import ShotState
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividError
 from scenivid.machine.cores import release_memory
 from scenivid.machine.file_version import file_version
 from scenivid.options import DEFAULT_STYLE
 from scenivid.pixels import Clip
+from scenivid.stages.shot_state import ShotState
 from scenivid.ui.cast import describe_cast
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
 from scenivid.ui.face_picker import describe_faces, reach_chosen_faces
@@ -349,7 +349,9 @@ class StillRenderer:
         while not self._is_closed:
             with self._lock.hold(low_priority=True), _without_folders({"source": source.path}):
                 if too_many or self._reach_faces(source, time_s, settings, time.monotonic() + _FACES_SLICE_S):
-                    return describe_faces(source.path, time_s, settings, self._models, survey)
+                    return describe_faces(
+                        open_analysis(source, settings), time_s, settings, self._models, survey
+                    )
         return []
 
     def _frame(self, source: SourceFile, at: float, long_side: int, settings: StylizeSettings) -> Clip:
@@ -368,7 +370,9 @@ class StillRenderer:
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float
     ) -> bool:
         with _without_folders({"source": source.path}):
-            return reach_chosen_faces(source.path, time_s, settings, self._models, deadline)
+            return reach_chosen_faces(
+                open_analysis(source, settings), time_s, settings, self._models, deadline
+            )
 
     def _render(
         self,

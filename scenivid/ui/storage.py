@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.analysis import forget_source
+from scenivid.engine.analysis.store import forget_source
 from scenivid.machine.paths import is_reserved_name
 
 _ID = re.compile(r"[0-9a-f]{16}")

@@ -9,9 +9,9 @@ from cast import EDITS
 from cast_recording import record
 
 from scenivid import probe
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.face_paths import FacePath, FaceSearch
 from scenivid.engine.people.face_point import FacePoint
-from scenivid.video.reading.settings import ReadSettings
 from scenivid.weights.extras import FACE_EMBEDDING
 from scenivid.weights.wheel import FACES, find_extras
 
@@ -37,7 +37,7 @@ def run_ffmpeg(*words):
 def test_each_main_person_has_one_character_and_a_point_reaches_only_that(name, shared, tmp_path):
     source, first = shared(f"{name}.mp4"), EDITS[name][0]
     point_s = 14.1 if "sunscreen" in name else first[0]  # at first, a hand passes for her largest face
-    face = next(iter(FaceSearch(source, Fraction(point_s), ReadSettings()).places.values()))
+    face = next(iter(FaceSearch(SourceAnalysis.open(source), Fraction(point_s)).places.values()))
     choice = f"{face.x:.0%},{face.y:.0%}@{point_s}:eyes=green"
     drawn = record(source, tmp_path / "out.mp4", **FACES_ONLY, character=[choice])
     chosen = {drawn.at(time_s).role for time_s in first}
@@ -70,7 +70,7 @@ def test_strangers_stay_apart_in_black_and_white(face_recognition, shared, tmp_p
 @pytest.mark.parametrize("crf", [10, 18, 23, 28])
 def test_a_kept_face_stays_kept_after_it_passes_behind_another_head(crf, shared, tmp_path):
     run_ffmpeg("-i", shared("cases/kept-face-lost/in.mp4"), "-crf", crf, tmp_path / "in.mp4")
-    path = FacePath(tmp_path / "in.mp4", FacePoint.parse("22%,58%"), ReadSettings())
+    path = FacePath(SourceAnalysis.open(tmp_path / "in.mp4"), FacePoint.parse("22%,58%"))
     info = probe(tmp_path / "in.mp4")
     last = path.at(Fraction(info.frames - 1) / info.rate_hz)
     assert last is not None and last.lost_s is None and last.place.x > 0.65

@@ -16,7 +16,7 @@ from scenivid.effects import layers
 from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session
 from scenivid.engine.build import Request
-from scenivid.engine.shot_analyser import ShotAnalyser
+from scenivid.engine.preview.shot_analyser import ShotAnalyser
 from scenivid.imaging.trees import leaves
 from scenivid.pixels import Clip
 from scenivid.stages.shots import SegmentLengths
@@ -43,11 +43,11 @@ def decide(frames):
     """The `ShotState` after each frame."""
     analyser = ShotAnalyser(Request(StylizeSettings("ink", sky="auto"), frames[0].shape[:2]))
     clips = (np.ascontiguousarray(frame.transpose(2, 0, 1))[None] for frame in frames)
-    return [analyser.step(Clip(clip, (Fraction(number, RATE),))) for number, clip in enumerate(clips)]
+    return [analyser.step(Clip(clip, (Fraction(number, RATE),))).decided for number, clip in enumerate(clips)]
 
 
 def assert_same_light(joined, alone):
-    ours, expected = ([value.item() for value in leaves(one.light.light)] for one in (joined, alone))
+    ours, expected = ([value.item() for value in leaves(one.light[0])] for one in (joined, alone))
     assert ours == pytest.approx(expected, abs=0.06)
 
 
@@ -67,7 +67,7 @@ def test_the_second_clip_has_its_own_sky_and_light_a_quarter_of_a_second_later(s
     assert_same_light(joined, alone)
     assert joined.sky.presence.opacity == pytest.approx(alone.sky.presence.opacity, abs=0.03)
     if alone.sky.presence.opacity:
-        assert np.abs(joined.sky.presence.shown - alone.sky.presence.shown).mean() < 0.02
+        assert cv2.absdiff(joined.sky.presence.shown, alone.sky.presence.shown).mean() < 0.02 * 255
         assert np.abs(joined.sky.hours - alone.sky.hours).max() < 0.1
         assert joined.sky.layout.horizon == pytest.approx(alone.sky.layout.horizon, abs=0.02)
     opacities = [state.sky.presence.opacity for state in states]

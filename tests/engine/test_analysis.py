@@ -7,19 +7,25 @@ import sys
 import time
 from collections import Counter
 from contextlib import closing
+from dataclasses import is_dataclass
 
 import av
 import numpy as np
 import pytest
 from safetensors.numpy import load
 
-from scenivid.engine import analysis, stylize
-from scenivid.engine.analysis import forget_source
+from scenivid.anime.survey import Survey
+from scenivid.engine import stylize
+from scenivid.engine.analysis import store as analysis
+from scenivid.engine.analysis.store import forget_source
+from scenivid.engine.people.surveyor import Surveyor
+from scenivid.engine.resume.states import deserialize
 from scenivid.engine.shots.detection import list_shots
 from scenivid.machine import compiled_cache
 from scenivid.machine.compiled_cache import analysis_cache, cut_cache
 from scenivid.machine.paths import SAMPLE_CLIP
 from scenivid.machine.result_store import ResultStore
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head_network import HeadNetwork
 from scenivid.perception.overlays import CompiledOverlayNetwork
 from scenivid.perception.people import PeopleModels
@@ -94,13 +100,16 @@ def test_another_look_runs_no_network_and_equals_a_render_without_the_store(clip
 
 @pytest.mark.slow
 @pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
-def test_another_hair_colour_only_embeds_faces_again_and_no_embedding_is_stored(tmp_path, folder, calls):
+def test_another_hair_colour_only_embeds_faces_again_and_no_embedding_is_stored(
+    tmp_path, folder, calls, monkeypatch
+):
     source = tmp_path / "in.mkv"
     demo = SAMPLE_CLIP.parents[3] / "examples" / "demo.mp4"
     stylize(demo, source, style="none", codec="ffv1", size="360p", start=1.2, duration=0.2)
     first = render(source, tmp_path / "first.mkv", style="anime")
     assert calls["blazeface"] and calls["HeadNetwork"]
     calls.clear()
+    monkeypatch.delattr(Surveyor, "_view_frame")
     assert np.array_equal(render(source, tmp_path / "second.mkv", style="anime"), first)
     assert not np.array_equal(
         render(source, tmp_path / "pink.mkv", style="anime", character="hair=pink"), first
@@ -110,7 +119,33 @@ def test_another_hair_colour_only_embeds_faces_again_and_no_embedding_is_stored(
     with closing(sqlite3.connect(path)) as connection:
         keys = [key for (key,) in connection.execute("SELECT key FROM results")]
     with closing(ResultStore(lambda: path.name)) as store:
-        assert not any(array.size == 256 for key in keys for array in load(store.read(key)).values())
+        contents = [store.read(key) for key in keys]
+    assert not any(array.size == 256 for content in contents for array in load(content).values())
+    values = [deserialize(content) for content in contents if b'"structure"' in content[:100]]
+    (survey,) = (value for value, _ in values if isinstance(value, Survey))
+    assert survey.roster and len(values) == 1 + len(first)
+    assert set(list_images(values)) <= {"shown", "things", "scenes"}
+
+
+def list_images(value, name=None):
+    """The names of the fields that hold an array of more than a few colours, apart from landmarks."""
+    if isinstance(value, np.ndarray):
+        yield from [name] * (value.size > 64)
+    elif is_dataclass(value) and not isinstance(value, Face):
+        for field, item in vars(value).items():
+            yield from list_images(item, field)
+    elif isinstance(value, tuple | list | dict):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from list_images(item, name)
+
+
+def test_the_store_of_a_source_that_is_replaced_meanwhile_is_dropped(tmp_path, folder):
+    (source := tmp_path / "in.mp4").write_bytes(b"first")
+    with analysis.reuse_analysis(source):
+        recall("network", IMAGE, lambda: [IMAGE])
+        assert any(folder.iterdir())
+        source.write_bytes(b"another")
+    assert not any(folder.iterdir())
 
 
 def test_a_result_is_found_only_for_the_same_image():

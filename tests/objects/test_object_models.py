@@ -11,8 +11,8 @@ from things import BLUE, RADIUS, RED, ColourSam, disc_mask, make_video, point_at
 import scenivid
 from scenivid.effects import layers
 from scenivid.effects.people.layer import Faces
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.source import ObjectSource
 from scenivid.engine.objects.track import ObjectTrack
 from scenivid.objects import sam
 from scenivid.objects.selection import ObjectEdit
@@ -112,7 +112,7 @@ def test_the_real_model_follows_a_thing_across_a_cut_and_knows_when_it_is_absent
         (5, lambda index: []),
         (5, lambda index: [(80 - index, 60, RED), (30, 30, BLUE)]),
     ]
-    source = ObjectSource.open(make_video(tmp_path / "in.mkv", shots))
+    source = SourceAnalysis.open(make_video(tmp_path / "in.mkv", shots))
     track = ObjectTrack(ObjectPicker(source), ObjectEdit.parse(f"{point_at(30, 30, 0)}:keep").selection)
     assert [span.frames for span in track.follow()] == [range(5), range(10, 15)]
     for frame, place in (2, (34, 30)), (12, (78, 60)):

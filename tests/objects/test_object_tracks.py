@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from things import BLUE, RADIUS, RATE, RED, ColourSam, disc_mask, make_video, point_at
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.source import ObjectSource
 from scenivid.engine.objects.track import ObjectTrack
 from scenivid.errors import Cancelled, ConfigError, InputError
 from scenivid.objects import sam
@@ -24,7 +24,7 @@ CLICK = point_at(70, 60, 77)
 
 def open_track(video, value=CLICK, device="cpu"):
     return ObjectTrack(
-        ObjectPicker(ObjectSource.open(video), device), ObjectEdit.parse(f"{value}:keep").selection
+        ObjectPicker(SourceAnalysis.open(video), device), ObjectEdit.parse(f"{value}:keep").selection
     )
 
 
@@ -101,8 +101,8 @@ def test_only_the_scout_looks_at_shots_without_the_thing_and_only_at_a_few_frame
 ):
     shots = [(5, lambda index: [(40, 40, RED)]), (60, lambda index: [(60, 50, BLUE)]), SHOTS[0]]
     track = open_track(make_video(tmp_path / "in.mkv", shots), point_at(40, 40, 0))
-    model.scout, read, frames = ColourSam(), track.source.read, set()
-    monkeypatch.setattr(track.source, "read", lambda indices: frames.update(indices) or read(indices))
+    model.scout, read, frames = ColourSam(), track._picker.read, set()
+    monkeypatch.setattr(track._picker, "read", lambda indices: frames.update(indices) or read(indices))
     assert track.follow(range(5, 65)) == []
     assert frames == {0, 5, 23, 41, 56, 64} and (model.encoded, model.scout.encoded) == (1, 6)
     assert [span.frames for span in track.follow(range(5, 80))] == [range(65, 80)]
@@ -184,7 +184,7 @@ def test_nothing_of_a_file_that_replaces_the_source_is_cached_for_the_source(tmp
 
 
 def test_further_clicks_in_a_frame_reuse_its_features(video, model):
-    picker = ObjectPicker(ObjectSource.open(video))
+    picker = ObjectPicker(SourceAnalysis.open(video))
     values = (
         f"{CLICK}:keep",
         f"{CLICK}:part,keep",

@@ -17,7 +17,6 @@ from small_runs import Stop, read_array
 import scenivid
 from scenivid.engine import session, spool
 from scenivid.engine.build import Request, build
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.pixels import Clip
 from scenivid.stages.colour_memory.history import Link, Observation, Sample, extend_history
 from scenivid.stages.colour_memory.look_ahead import LookAhead
@@ -52,7 +51,7 @@ def deflicker(source, styled, every=1, options=(), **fields):
     )
     settings = scenivid.StylizeSettings(style="none", flow="dis", **dict(options))
     fields = {"reader": SimpleNamespace(info=SimpleNamespace(rate_hz=RATE))} | fields
-    with patch.object(SourceCuts, "watch", return_value=SimpleNamespace(begins_shot=None)):
+    with patch.object(Request, "open_analysis", return_value=None):
         chain = build(Request(settings, SIZE, prestylized=prestylized, **fields))
     clips = [Clip(frame[None], (Fraction(index, RATE),)) for index, frame in enumerate(to_bytes(source))]
     with chain.running(chain.parts(clips), Stopwatch()) as results:

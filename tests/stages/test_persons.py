@@ -400,9 +400,16 @@ def test_a_preview_takes_over_the_persons_of_the_run_and_adds_the_choices():
     run = Shot().film(Figure())
     away = replace(Figure(), faces_camera=False)
     preview = Shot(
-        first=run.stage.state().for_preview(), choose=lambda *_: CharacterChoices(hair=(1, 0, 0))
+        first=run.stage.state().for_preview(0), choose=lambda *_: CharacterChoices(hair=(1, 0, 0))
     ).film(away)
     assert np.abs(preview.face() - run.face()).max() < 0.01 and preview.draw()[HAIR_Y, LIT_X, 0] > 0.9
+
+
+def test_a_preview_has_no_paint_that_was_chosen_only_for_the_run():
+    run = Shot(choose=lambda *_: CharacterChoices(hair=(1, 0, 0))).film(Figure())
+    preview = Shot(first=run.stage.state().for_preview(0)).film(Figure())
+    plain = Shot().film(Figure()).draw()[HAIR_Y, LIT_X]
+    assert run.draw()[HAIR_Y, LIT_X, 0] > 0.9 and np.abs(preview.draw()[HAIR_Y, LIT_X] - plain).max() < 0.02
 
 
 def test_two_heads_that_touch_keep_their_paints_between_searches():

@@ -18,9 +18,9 @@ import numpy as np
 import uvicorn
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shot_state import ShotState
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
+from scenivid.stages.shot_state import ShotState
 from scenivid.ui.choices import Choices
 from scenivid.ui.face_models import FaceModels
 from scenivid.ui.images import encode_jpeg

@@ -11,9 +11,9 @@ from servers import h264_clip
 from scenivid.engine.people.face_point import list_points, parse_naming, split_namings
 from scenivid.engine.resume.states import save_states
 from scenivid.engine.resume.work_folder import work_folder
-from scenivid.engine.shot_state import ShotState
 from scenivid.perception.person import HeadPlace
 from scenivid.progress import Meter
+from scenivid.stages.shot_state import ShotState
 from scenivid.styles.paths import models_dir
 from scenivid.ui.face_picker import reach_chosen_faces
 from scenivid.ui.priority_lock import PriorityLock

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from fake_children import FakeChildren, make_service, wait_until
 
-from scenivid.engine.analysis import cache_prefix
+from scenivid.engine.analysis.store import cache_prefix
 from scenivid.errors import InputError
 from scenivid.machine.compiled_cache import analysis_cache, cut_cache, matte_cache
 from scenivid.ui.choices import Choices

@@ -15,14 +15,17 @@ from PIL import Image
 
 from scenivid.effects import layers
 from scenivid.effects.sky.layer import Sky
-from scenivid.engine import stylize
+from scenivid.engine import session, stylize
+from scenivid.engine.analysis import store
 from scenivid.engine.observer import serial_parts
 from scenivid.engine.preview import lead_in
 from scenivid.engine.preview.cuts import cuts_between
-from scenivid.engine.shot_analyser import ShotAnalyser
+from scenivid.engine.preview.shot_analyser import ShotAnalyser
 from scenivid.engine.stream import frames
+from scenivid.perception.recall import use_store
 from scenivid.perception.sky import SkyDetection
 from scenivid.progress import Meter
+from scenivid.stages.shots import SegmentLengths
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.sources import SourceFile, cached_probe
 from scenivid.ui.stills import StillRenderer
@@ -54,6 +57,13 @@ def source(tmp_path, monkeypatch):
             file.mux(stream.encode(frame))
         file.mux(stream.encode())
     return SourceFile.from_info("", path, cached_probe(path))
+
+
+@pytest.fixture
+def stores(monkeypatch, tmp_path):
+    monkeypatch.setattr(store, "use_store", use_store)
+    yield
+    store.forget_source(tmp_path / "in.mp4")
 
 
 @pytest.fixture
@@ -148,20 +158,48 @@ def test_an_analysis_in_slices_gives_the_same_and_sliders_do_not_repeat_it(sourc
     assert slices[-1].after == StillRenderer("cpu").still("me", source, 0.4, CHOICES).after
 
 
-def test_a_long_analysis_opens_its_source_once_and_scrubbing_back_repeats_little(source, steps, monkeypatch):
-    monkeypatch.setattr(lead_in, "_CHECKPOINTS_PER_KEY", 5)
-    monkeypatch.setattr(lead_in, "_CHECKPOINTS", 5)
+@pytest.mark.usefixtures("stores")
+def test_a_long_analysis_opens_its_source_once_and_scrubbing_back_repeats_nothing(source, steps, monkeypatch):
     monkeypatch.setattr(lead_in, "open_at", opened := Mock(wraps=lead_in.open_at))
     stills = StillRenderer("cpu")
     slices = [stills.follow_shot(source, 2.0, CHOICES, {}, 1e-9)[1] for _ in range(20)]
     assert slices[-2] < slices[-1] == 1 and opened.call_count == 1
     steps.clear()
-    assert stills.follow_shot(source, 1.4, CHOICES, {}, 1e3)[1] == 1 and len(steps) < 8
+    assert stills.follow_shot(source, 1.4, CHOICES, {}, 1e3)[1] == 1 and not steps
+
+
+@pytest.mark.usefixtures("stores")
+@pytest.mark.parametrize("options", [{}, {"style": "scene", "size": "96p"}, {"start": 0.2}])
+def test_a_rendered_source_needs_no_lead_in_and_has_the_same_stills(source, steps, options, monkeypatch):
+    for module in lead_in, session:
+        monkeypatch.setattr(module, "segment_lengths", lambda _: SegmentLengths(5, 1))
+    choices, numbers = replace(CHOICES, **options), (3, 8, CUT - 1, CUT, CUT + 6)
+
+    def preview(wait_s):
+        stills = StillRenderer("cpu")
+        return [stills.still("me", source, number / 10, choices, wait_s=wait_s) for number in numbers]
+
+    analysed = preview(1e3)
+    store.forget_source(source.path)
+    stylize(source.path, source.path.with_name("out.mp4"), choices.job_settings("cpu"))
+    steps.clear()
+    assert preview(0) == analysed and not steps
+
+
+@pytest.mark.usefixtures("stores")
+def test_a_still_from_stylize_takes_only_the_states_of_a_run_like_its_own(source, steps, tmp_path):
+    stylize(source.path, tmp_path / "only.mp4", CHOICES.settings("cpu"), only="background")
+    assert StillRenderer("cpu").still("me", source, 0.7, CHOICES, wait_s=0).lead_in == 1
+    stylize(source.path, tmp_path / "first.png", CHOICES.settings("cpu"), start=0.7)
+    assert len(steps) == 8
+    stylize(source.path, tmp_path / "out.mp4", CHOICES.settings("cpu"))
+    stylize(source.path, tmp_path / "second.png", CHOICES.settings("cpu"), start=0.7)
+    assert len(steps) == 8 and np.array_equal(*(Image.open(one) for one in tmp_path.glob("*.png")))
 
 
 def test_earlier_shots_are_not_analysed_and_the_cuts_of_the_timeline_are_reused(source, steps, monkeypatch):
     assert cuts_between(source, 0, 5) == [CUT / 10]
-    monkeypatch.delattr("scenivid.engine.shots.cuts.read_frames")
+    monkeypatch.delattr("scenivid.engine.analysis.cuts.read_frames")
     StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
     assert CUT - lead_in._LEAD_IN_FRAMES <= steps[0] < CUT and steps[-1] == CUT + 2
 

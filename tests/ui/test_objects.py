@@ -32,7 +32,7 @@ def followed(monkeypatch):
         left = selection.points[-1].x if selection.points else selection.box[0]
         if left == 1:
             raise ConfigError("nothing is selected there")
-        selected = np.zeros(picker.source.size, np.uint8)
+        selected = np.zeros(picker.size, np.uint8)
         selected[:, round(left * selected.shape[1]) :] = 255
         return selected
 
@@ -127,7 +127,7 @@ def test_the_estimate_includes_what_is_still_to_be_followed(own_home, client, so
 
     assert estimate() == 10 and estimate(object=["5%,5%:keep", "9%,9%:keep"]) == 16
     assert estimate(object=["5%,5%:keep"], duration=0.5) == 11.5
-    monkeypatch.setattr("scenivid.engine.shots.cuts.SourceCuts.knows", lambda *_: True)
+    monkeypatch.setattr("scenivid.engine.analysis.cuts.SourceCuts.knows", lambda *_: True)
     monkeypatch.setattr("scenivid.engine.objects.track._list_found", lambda _: [])  # all is cached
     assert estimate(object=["5%,5%:keep"]) == 10
 

@@ -9,7 +9,7 @@ from test_editing import jobs
 from test_editing import page as page
 from test_front_end import LOCALES
 
-from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.engine.analysis.cuts import SourceCuts
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect

@@ -12,9 +12,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from scenivid import StylizeSettings
-from scenivid.engine.later_frames import read_later_frames
-from scenivid.engine.request import Request
+from scenivid.engine.analysis.later_frames import read_later_frames
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.video.open import open_video
 from scenivid.video.reading import pyav_reader
 from scenivid.video.reading.settings import ReadSettings
@@ -113,7 +112,7 @@ def test_a_folder_is_not_listed_again(tmp_path, monkeypatch):
 
 def look_ahead(source, shots, length):
     """The grey levels of the frames after the first one of each shot."""
-    later = read_later_frames(Request(StylizeSettings("none"), SIZE, reader=source))
+    later = read_later_frames(SourceAnalysis(source))
     times = [source.info.start + shot / source.info.rate_hz for shot in shots]
     return [[255 * frame.read().mean() for _, frame in islice(later(time), length)] for time in times]
 

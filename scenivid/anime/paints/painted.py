@@ -36,6 +36,8 @@ class PersonPaints:
     """What is painted. It approaches `target`."""
     unseen_s: float = 0.0
     """As in `Person`."""
+    is_chosen: tuple[bool, bool] = False, False
+    """For a preview: whether the skin and the hair have paints that the user chose for the run."""
 
     @property
     def brightness(self) -> float:

@@ -136,7 +136,7 @@ class PaintMixer:
 
     def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
         persons = {
-            number: _adopt(one, cast, number, frame)
+            number: _adopt(one, cast, number, frame, self.automatic)
             for number, one in previewed.persons.items()
             if number not in cast.restyled
         }
@@ -248,7 +248,7 @@ class PaintMixer:
             colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
         target = mix_paints(head.filmed, colours, light, choices, self.automatic, complexion)
         if not is_confirmed and not (known and known.target.opacity[0]):
-            target = replace(target, opacity=target.opacity * _find_chosen(choices))
+            target = replace(target, opacity=target.opacity * find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
         if known is not None and not known.views:  # its skin was only assumed
@@ -272,19 +272,24 @@ class PaintMixer:
         return PersonPaints(person.place, colours, 0.0, target, swatches)
 
 
-def _adopt(person: PersonPaints, cast: Cast, number: int, frame: SourceFrame) -> PersonPaints:
-    """Apply the user's choices to a person whom a preview takes over."""
+def _adopt(
+    person: PersonPaints, cast: Cast, number: int, frame: SourceFrame, automatic: bool
+) -> PersonPaints:
+    """Apply the user's choices to a person whom a preview takes over, in place of those of the run."""
     choices = cast.paint_choices(number)
-    if not (choices.skin or choices.hair):
+    is_chosen = find_chosen(choices)
+    if not (is_mixed := np.logical_or(is_chosen, person.is_chosen)).any():
         return person
-    is_chosen = _find_chosen(choices)
     own = person.swatches
-    mixed = mix_paints(own.filmed, person.colours, frame.light, choices, known=cast.role(number).complexion)
-    paints = np.where(is_chosen[:, None], mixed.paints, own.paints)
-    swatches = replace(own, paints=paints, opacity=np.maximum(own.opacity, is_chosen))
+    mixed = mix_paints(
+        own.filmed, person.colours, frame.light, choices, automatic, cast.role(number).complexion
+    )
+    paints = np.where(is_mixed[:, None], mixed.paints, own.paints)
+    opacity = np.where(person.is_chosen, np.minimum(own.opacity, mixed.opacity), own.opacity)
+    swatches = replace(own, paints=paints, opacity=np.maximum(opacity, is_chosen))
     return replace(person, target=swatches, swatches=swatches)
 
 
-def _find_chosen(choices: CharacterChoices) -> Array:
+def find_chosen(choices: CharacterChoices) -> tuple[bool, bool]:
     """Whether the user has chosen the paint of the skin, and that of the hair."""
-    return np.array([choices.skin is not None, choices.hair is not None])
+    return choices.skin is not None, choices.hair is not None

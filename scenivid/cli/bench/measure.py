@@ -23,7 +23,7 @@ from scenivid.cli.bench.baselines import (
     measure_machine,
     time_ffmpeg,
 )
-from scenivid.engine.analysis import forget_source
+from scenivid.engine.analysis.store import forget_source
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores

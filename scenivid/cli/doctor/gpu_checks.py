@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from PIL import Image, ImageOps
 
-from scenivid.engine.analysis import forget_source
+from scenivid.engine.analysis.store import forget_source
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import stylize, stylize_cached
 from scenivid.engine.run_setup import RunSetup

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeVar
 
 import numpy as np
 
@@ -22,6 +21,7 @@ from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
+from scenivid.effects.sky.stored_presence import expand_presence, reduce_presence
 from scenivid.effects.sky.things import keep_things
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
@@ -35,10 +35,8 @@ from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.handover import Handover
-from scenivid.motion.masks import MaskTrack
 from scenivid.perception.scene_model import SceneModel
 
-_Track = TypeVar("_Track", bound=MaskTrack)
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
 _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
@@ -130,6 +128,14 @@ class SkyState:
     misfit: float | None = None
     """What decides `fits`, filtered over time; None until the segmenter's sky has been read."""
 
+    def for_preview(self) -> SkyState:
+        """What draws this frame, without any filmed pixels."""
+        none = np.zeros((0, 2), np.float32)
+        tracking = self.tracking and replace(
+            self.tracking, grey=none.astype(np.uint8), corners=none, strays=none
+        )
+        return replace(self, presence=reduce_presence(self.presence), tracking=tracking)
+
 
 class Sky:
     """Replace the sky with a painted one that is fixed to the world."""
@@ -196,6 +202,7 @@ class Sky:
             shot = self._shot = given or replace(
                 self._advance(scene, presence, elapsed_s, highlights), fade=fade
             )
+        scene.decided["sky"] = shot.for_preview()
         return shot, highlights
 
     def __call__(self, scene: Scene) -> None:
@@ -408,26 +415,11 @@ def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:
 
 
 def _adopt(shot: SkyState, scene: Scene) -> SkyState:
-    """Convert another run's state of this frame to the size of `scene`."""
-    size = scene.small.shape[:2]
-    presence = _resize_track(shot.presence, size)
-    presence = replace(
-        presence,
-        water=presence.water and _resize_track(presence.water, size),
-        remainder=presence.remainder and _resize_track(presence.remainder, size),
-    )
-    tracking = shot.tracking
-    grey, valid = _tracked_image(scene)
-    if tracking is not None and tracking.grey.shape != grey.shape:
+    """Continue from the result of `SkyState.for_preview` for this frame, at the size of `scene`."""
+    if tracking := shot.tracking:
+        grey, valid = _tracked_image(scene)
         tracking = replace(start_tracking(grey, 0.0, valid), pose=tracking.pose, velocity=tracking.velocity)
-    return replace(shot, presence=presence, tracking=tracking)
-
-
-def _resize_track(track: _Track, size: tuple[int, ...]) -> _Track:
-    planes: dict[str, Any] = {
-        name: resize(value, size) for name, value in vars(track).items() if isinstance(value, np.ndarray)
-    }
-    return replace(track, **planes)
+    return replace(shot, presence=expand_presence(shot.presence, scene.small.shape[:2]), tracking=tracking)
 
 
 def _only(hour: str) -> Plane:

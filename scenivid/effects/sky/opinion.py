@@ -77,6 +77,12 @@ class Opinion:
     things: Plane
     """1 on and around what stands in the sky of the current frame, [h, w]."""
 
+    @classmethod
+    def outdated(cls, things: Plane) -> Opinion:
+        """One that matches no frame, so that it vetoes nothing and is renewed at once."""
+        blank = np.zeros((3, *things.shape), np.float32)
+        return cls(blank[:2] - _BELIEF.limit, blank, -np.inf, cv.merge(list(blank[:2])), things)
+
     def follow(self, scene: Scene) -> Opinion:
         """Move onto the next frame, and take in the matte stage's result if it has one for that."""
         now = self

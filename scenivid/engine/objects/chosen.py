@@ -11,7 +11,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.source import ObjectSource
 from scenivid.engine.objects.track import ObjectTrack
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
@@ -22,7 +21,6 @@ from scenivid.objects.carry import read_opacity
 from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
 from scenivid.progress import Meter, step_display
 from scenivid.stages.objects import Thing, contains_face
-from scenivid.video.random_access import frame_index_at
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
@@ -40,9 +38,8 @@ class ObjectTracks:
     def __init__(self, request: Request) -> None:
         """Raises `ConfigError` if the source can be read only once."""
         self._request = request
-        reader = request.origin or request.reader
-        self._source = ObjectSource(reader, request.reading, request.settings.lut, request.cut_edits)
-        self._picker = ObjectPicker(self._source, str(request.device))
+        self._picker = ObjectPicker(request.open_analysis(), str(request.device))
+        self._source = self._picker.source
         self._tracks: dict[Selection, ObjectTrack] = {}
         self._contains_face: dict[ObjectTrack, bool] = {}
         self._lock = threading.Lock()
@@ -127,9 +124,8 @@ class ObjectTracks:
         """Search the frame of a selection, and list the numbers of the faces that it contains."""
         from scenivid.engine.people.face_paths import FaceSearch
 
-        settings, path = self._request.settings, self._source.reader.info.path
         time_s = Fraction(self._source.seconds(track.frame))
-        search = FaceSearch(path, time_s, self._request.reading, settings.lut, allow_face_models(settings))
+        search = FaceSearch(self._source, time_s, allow_face_models(self._request.settings))
         matte = read_opacity(track.selected)
         return search, [number for number, place in search.places.items() if contains_face(matte, place.head)]
 
@@ -146,7 +142,7 @@ class ObjectTracks:
 
     def _read(self, track: ObjectTrack, pts: Fraction) -> Plane | None:
         with self._lock:  # the tracks share the search for cuts
-            matte = track.matte(frame_index_at(self._source.reader, pts))
+            matte = track.matte(self._source.index_of(pts))
         return None if matte is None else read_opacity(matte)
 
 

@@ -4,17 +4,24 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Sequence
+from contextlib import closing
 
 import numpy as np
 
-from scenivid.engine.objects.source import ObjectSource
-from scenivid.errors import ConfigError
+from scenivid.engine.analysis.source import SourceAnalysis
+from scenivid.errors import ConfigError, InputError
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.motion.consistency import working_size
 from scenivid.objects import sam
 from scenivid.objects.carry import fit_matte, read_logits
 from scenivid.objects.sam import Features, Guess, Image
 from scenivid.objects.selection import Extent, Point, Selection
 
+NEEDS_FILE = "--object needs a file or an image sequence as the source, because it reads the frames twice"
+_MATTE_SIDE = 640
+"""The longer side of the frames that are tracked, and so of the mattes."""
 _SMALLER = 0.8
 """The largest share of the whole that a part can have."""
 _PLAUSIBLE = 0.5
@@ -33,13 +40,18 @@ _LEAST_PIXELS = 12
 class ObjectPicker:
     """Answers clicks on one source. Further clicks in the same frame are quick. It is thread-safe."""
 
-    def __init__(self, source: ObjectSource, device: str = "cpu") -> None:
+    def __init__(self, source: SourceAnalysis | None, device: str = "cpu") -> None:
+        """Raises `ConfigError` if the frames come from a pipe, a camera or arrays."""
+        if source is None or not source.is_rereadable:
+            raise ConfigError(NEEDS_FILE)
         self.source, self.device = source, device
+        self.size = working_size(source.reader.info.height, source.reader.info.width, _MATTE_SIDE)
+        """Height and width of the mattes."""
         self._lock = threading.RLock()
         self._last: tuple[int, Image, Features] | None = None
 
     def matte(self, selection: Selection) -> Grey:
-        """The opacity of the thing in 0..255, at `source.size`. Tracking begins with exactly this matte.
+        """The opacity of the thing in 0..255, at `size`. Tracking begins with exactly this matte.
 
         Raises:
             ConfigError: the time is beyond the end, or nothing is selected.
@@ -51,17 +63,32 @@ class ObjectPicker:
         if selection.extent == "part" and selection.box is None:  # together, they would select the whole
             prompts = [[point, *(one for one in selection.points if not one.adds)] for point in adding]
         logits = np.maximum.reduce([self._answer(features, points, selection) for points in prompts])
-        matte = fit_matte(read_logits(logits, self.source.size), image)
+        matte = fit_matte(read_logits(logits, self.size), image)
         if np.count_nonzero(matte > 127) < _LEAST_PIXELS:
             raise ConfigError("nothing is selected there: move the points, or draw a box around the thing")
         return matte
+
+    def read(self, frames: Sequence[int]) -> list[Image]:
+        """Read frames in any order. A damaged one is replaced by the nearest of the others.
+
+        Raises:
+            InputError: none can be read, or the source has been replaced.
+        """
+        source, path = self.source, self.source.reader.info.path
+        with closing(source.read(sorted(set(frames)), self.size)) as clips:
+            images = {index: to_uint8(np.dstack(list(read_rgb(clip, self.size)))) for index, clip in clips}
+        if not source.is_unchanged:
+            raise InputError(f"{path} or its LUT was changed while --object read it: run the command again")
+        if not images:
+            raise InputError(f"{path}: --object can't read the frames at {source.seconds(frames[0]):.3f} s")
+        return [images[one if one in images else min(images, key=lambda at: abs(at - one))] for one in frames]
 
     def encode(self, frame: int, image: Image | None = None) -> tuple[Image, Features]:
         """A frame with its features, which are kept until another is asked for. `image` saves reading it."""
         with self._lock:
             if self._last is None or self._last[0] != frame:
                 model = sam.load_sam(self.device)
-                image = self.source.read([frame])[0] if image is None else image
+                image = self.read([frame])[0] if image is None else image
                 self._last = frame, image, model.encode(image)
             return self._last[1:]
 

@@ -119,7 +119,7 @@ class ObjectTrack:
             return sum(len(place.frames) for place in self._plan(self._cover(frames)))
 
     def matte(self, frame: int) -> Grey | None:
-        """The opacity of the thing in 0..255, at `source.size`; None if it is absent. This may track."""
+        """The opacity of the thing in 0..255, at `picker.size`; None if it is absent. This may track."""
         with self._lock:
             if frame == self.frame:  # a preview of a click needs no tracking
                 return self.selected
@@ -209,7 +209,7 @@ class ObjectTrack:
         if before and len(place.frames) == 1:
             return before
         target = self._target
-        footage = Footage(self.source.read, self.source.size, place.frames)
+        footage = Footage(self._picker.read, self._picker.size, place.frames)
         reached = 0
 
         def encode(index: int) -> sam.Features:

@@ -7,10 +7,11 @@ from dataclasses import replace
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.shared_cast import survey_with
 from scenivid.anime.survey import Survey
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.chosen_faces import ChosenFaces
 from scenivid.engine.people.face_point import FacePoint
 from scenivid.engine.people.surveyor import Surveyor, can_survey
-from scenivid.engine.plan import Plan
+from scenivid.engine.plan import Plan, parses_in_bf16
 from scenivid.engine.request import Request
 from scenivid.engine.stage_list import host_overlays, host_parser, host_scene
 from scenivid.perception.people import PeopleModels
@@ -71,4 +72,6 @@ def cast_people(
 def open_surveyor(source: VideoReader, request: Request, plan: Plan, models: PeopleModels) -> Surveyor:
     """A surveyor with the networks of a run."""
     parser, overlays = host_parser(request, plan), host_overlays(request, plan)
-    return Surveyor(source, request.settings, models, parser, overlays, host_scene(request, plan, models))
+    analysis = SourceAnalysis(source, request.reading, request.settings.lut)
+    scene_model = host_scene(request, plan, models)
+    return Surveyor(analysis, models, parser, overlays, scene_model, parses_in_bf16(request.settings, plan))

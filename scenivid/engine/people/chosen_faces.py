@@ -33,7 +33,6 @@ from scenivid.errors import ConfigError
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 from scenivid.perception.person import NamedHead, Person
-from scenivid.video.container import is_pipe
 
 _ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it may lose these choices"}
 """What becomes of each option's face where it isn't confirmed."""
@@ -82,25 +81,16 @@ class ChosenFaces:
             CheckpointError: there are points, and the face models are missing.
             ConfigError: a point has no face, or the source can be read only once.
         """
-        settings, reader = request.settings, request.origin or request.reader
+        settings, source = request.settings, request.open_analysis()
 
         def open_path(option: str, text: str, follows_head: bool = False) -> FacePath:
-            if reader is None or is_pipe(reader.info.path):
+            if source is None or not source.is_rereadable:
                 raise ConfigError(
                     f"{option} {text} needs a file as the source, because it reads the shot twice"
                 )
             point = FacePoint.parse(text, settings.start)
             try:
-                extras = allow_face_models(settings)
-                return request.model_cache.face_path(
-                    reader.info.path,
-                    point,
-                    request.reading,
-                    settings.lut,
-                    extras,
-                    request.cut_edits,
-                    follows_head,
-                )
+                return request.model_cache.face_path(source, point, allow_face_models(settings), follows_head)
             except ConfigError as exc:
                 raise ConfigError(f"{option} {exc}") from exc
 
@@ -119,7 +109,7 @@ class ChosenFaces:
                 characters.append((_Guest(lineup.points[point]), choices))
             else:
                 raise ConfigError(f"--character {point}: {FILE_NEEDS_ONE_CAST}")
-        origin_s = reader.info.start if reader else Fraction(0)
+        origin_s = source.reader.info.start if source else Fraction(0)
         return cls(
             kept, everyone, characters, dict.fromkeys(named), origin_s, request.notes, request.keeps_faces
         )

@@ -10,25 +10,21 @@ import logging
 import time
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
-from functools import partial
-from itertools import chain, count, pairwise
+from itertools import chain, pairwise
 from math import hypot, inf
-from pathlib import Path
 
 import numpy as np
 
 from scenivid.effects.layers import face_models
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.face_point import FacePoint
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Planes
-from scenivid.machine.paths import cached_by_file
-from scenivid.machine.times import ROUNDING_S
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.frame_motion import PlaneMotion
@@ -46,12 +42,7 @@ from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.analyse.shot_end import ShotEnd
-from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
-from scenivid.video.open import open_scanned, open_video, scan_video
-from scenivid.video.random_access import frame_index_at
-from scenivid.video.reading.reader import VideoReader
-from scenivid.video.reading.settings import ReadSettings
 
 _TRACKING_SIDE = 1920
 """Largest long side at which faces are tracked, in pixels."""
@@ -154,19 +145,9 @@ class FaceSearch:
     """The faces in one frame of a source, each of which can be followed through its shot."""
 
     def __init__(
-        self,
-        source: Path,
-        time_s: Fraction,
-        reading: ReadSettings,
-        lut: Path | None = None,
-        extras: Container[str] | None = None,
-        cut_edits: Mapping[int, bool] | None = None,
+        self, source: SourceAnalysis, time_s: Fraction, extras: Container[str] | None = None
     ) -> None:
-        """Search the frame at `time_s` after the source's first.
-
-        Args:
-            extras: the optional models that may be used, as in `face_models`.
-            cut_edits: as in `Request`.
+        """Search the frame at `time_s` after the source's first. `extras` is as in `face_models`.
 
         Raises:
             CheckpointError: the face models are missing.
@@ -176,15 +157,12 @@ class FaceSearch:
         if (models := face_models(notes, extras)) is None:
             raise CheckpointError(notes[0])
         self._models = models
-        self._source = source
-        self._reading = reading
-        self._scan = _cached_scan(source, reading)
-        with self._open(time_s) as reader:
-            self._info = reader.info
-            self._colour = ColourConversion(reader.info, lut=lut)
-            self._frame = next(self._read(reader))
-        self._index_of = partial(frame_index_at, reader)
-        self._cuts = SourceCuts(reader, reading, lut, cut_edits)
+        self._source, self._info = source, source.reader.info
+        self._index_of, self._cuts = source.index_of, source.cuts
+        if not (clips := self._read(source.starts.window(time_s, None)[:1])):
+            end = f"it ends at {source.seconds(source.starts.count):.3f} s"
+            raise InputError(f"{self._info.path} has no readable frame at {float(time_s):g} s; {end}")
+        self._frame = clips[0]
         self.time_s = self._frame.pts[0] - self._info.start
         canvas = Canvas.of(self._frame)
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
@@ -284,54 +262,28 @@ class FaceSearch:
 
     def _frames(self, direction: int) -> Iterator[Clip]:
         """No reader stays open between two frames, because the iterator may be left unfinished."""
-        chunk_s = _CHUNK_FRAMES / self._info.rate_hz
-        for index in count(min(direction, 0), direction):
-            end = self.time_s + (index + 1) * chunk_s
-            start = max(end - chunk_s, Fraction(0))
-            if end <= 0:
-                return
-            try:
-                with self._open(start, end - start + 2 * ROUNDING_S) as reader:
-                    # The chunks overlap, since a reader takes their limits for rounded times of frames.
-                    clips = [
-                        clip
-                        for clip in self._read(reader)
-                        if start <= clip.pts[0] - self._info.start < end and clip.pts != self._frame.pts
-                    ]
-            except InputError:  # the source has ended, or has damage that the run reports
-                return
-            if clips:  # one search for the whole chunk, in the direction in which decoders run
-                self._cuts.between(self._index_of(clips[0].pts[0]) - 1, self._index_of(clips[-1].pts[0]))
+        frame = self._index_of(self._frame.pts[0])
+        frames = range(frame + direction, self._source.starts.count if direction > 0 else -1, direction)
+        for start in range(0, len(frames), _CHUNK_FRAMES):
+            chunk = frames[start : start + _CHUNK_FRAMES][::direction]
+            self._cuts.between(chunk[0] - 1, chunk[-1])  # at once, in the direction in which decoders run
+            clips = self._read(chunk)
             while clips:
                 yield clips.pop(0 if direction > 0 else -1)
 
-    def _open(self, start: Fraction, duration: Fraction | None = None) -> VideoReader:
-        if self._scan is None:
-            reader = open_video(self._source, start=start or None, duration=duration, how=self._reading)
-        else:
-            reader = open_scanned(self._scan, start, settings=self._reading, duration=duration)
-        reader.size = tracking_size(reader.info)
-        return reader
-
-    def _read(self, reader: VideoReader) -> Iterator[Clip]:
-        return map(self._colour.before, reader.clips(1)) if self._colour.changes else reader.sdr_clips(1)
+    def _read(self, frames: range) -> list[Clip]:
+        return [clip for _, clip in self._source.read(frames, tracking_size(self._info))]
 
 
 class FacePath:
     """Where a chosen face is in each frame. It is tracked only as far as it is asked for; not thread-safe."""
 
     def __init__(
-        self,
-        source: Path,
-        point: FacePoint,
-        reading: ReadSettings,
-        lut: Path | None = None,
-        extras: Container[str] | None = None,
-        cut_edits: Mapping[int, bool] | None = None,
+        self, source: SourceAnalysis, point: FacePoint, extras: Container[str] | None = None
     ) -> None:
         """Raise `ConfigError` if there is no face at the point, and `CheckpointError` without the models."""
         try:
-            search = FaceSearch(source, point.time_s, reading, lut, extras, cut_edits)
+            search = FaceSearch(source, point.time_s, extras)
         except InputError as exc:
             raise ConfigError(f"{point}: {exc}") from exc
         self.point = point
@@ -403,9 +355,6 @@ class FacePath:
 def tracking_size(info: VideoInfo) -> tuple[int, int]:
     """The height and width at which faces are found apart from a run, with square pixels."""
     return working_size(info.height, round(info.width * info.sample_aspect), _TRACKING_SIDE)
-
-
-_cached_scan = cached_by_file(scan_video, 2)
 
 
 def _places(tracks: list[FaceTrack], canvas: Canvas) -> tuple[FacePlace, ...]:

@@ -7,18 +7,19 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import closing, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from math import ceil, inf
 from pathlib import Path
 
 from scenivid.anime.paints.painting import SourceFrame
 from scenivid.anime.survey import FaceView, Survey, find_people, view_faces
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.people.face_paths import tracking_size
+from scenivid.engine.people.stored_survey import Origin, StoredSurvey
 from scenivid.engine.resume.states import load_states, save_states
-from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import CheckpointError
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Plane, cv
@@ -27,7 +28,9 @@ from scenivid.imaging.resampling import resize
 from scenivid.machine import atomic
 from scenivid.machine.cores import available_cores
 from scenivid.motion.handover import Handover
+from scenivid.perception.faces.appearance import Appearance
 from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.face import Face
 from scenivid.perception.labels.labeller import Labeller, Labels
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.perception.overlays import OverlayNetwork
@@ -43,7 +46,7 @@ from scenivid.stages.overlays.tracking import track_overlays
 from scenivid.stages.pipeline import parallel_map
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.sampling import read_frames, spread_frames
+from scenivid.video.sampling import spread_frames
 
 _SPACING = 18
 """Frames of the source for each surveyed one, which takes about as long as rendering one."""
@@ -70,6 +73,8 @@ class _Found:
 
     views: Sequence[FaceView] = ()
     scene: SceneMap | None = None
+    faces: Mapping[Appearance, Face] = field(default_factory=dict)
+    """The landmarks of the views that have any."""
 
 
 _SampledFrame = tuple[int, Clip, _Found | None]
@@ -85,22 +90,22 @@ class Surveyor:
 
     def __init__(
         self,
-        source: VideoReader,
-        settings: StylizeSettings,
+        source: SourceAnalysis,
         models: PeopleModels,
         parser: Parser,
         overlay_network: OverlayNetwork,
         scene_model: SceneModel | None = None,
+        allow_bf16: bool = False,
     ) -> None:
-        """`source` is a single image or one that `can_survey`, as in `read_frames`."""
-        self._source = source
-        self._settings = settings
+        """`source` is a single image or one that `can_survey`. `allow_bf16` is that of the networks."""
+        self._source, self._info = source, source.reader.info
+        self._stored = StoredSurvey(source, models, (allow_bf16, scene_model is not None))
         self._overlay_network = overlay_network
         self._scene_model = scene_model
         self._tracker = PeopleTracker(models, parser, most_faces=_MOST_FACES)
-        frames = source.info.frames or 0
+        frames = self._info.frames or 0
         count = min(max(frames // _SPACING, _LEAST_FRAMES), _MOST_FRAMES, ceil(frames / _LEAST_SPACING))
-        self._indices = spread_frames(source, count)
+        self._indices = spread_frames(source.reader, count)
         offset = frames // count // _LEAST_SPACING if frames <= _SPACING * _MOST_FRAMES else 0
         self._second_looks = {index + offset for index in self._indices} - set(self._indices)
         """Frames that are surveyed only if faces have just appeared, because a single view decides little."""
@@ -110,6 +115,7 @@ class Surveyor:
         """Whether the last of `_indices` was the first with faces after one without."""
         self._frames: Generator[_SampledFrame, None, None] | None = None
         self._views: list[FaceView] = []
+        self._origins: dict[Appearance, Origin] = {}
         self._scenes: list[tuple[float, Plane, Plane | None]] = []
         self.survey: Survey | None = None
         """The result, once there is one."""
@@ -119,8 +125,11 @@ class Surveyor:
 
         The source then stays open until the next call, or until `close`.
         """
+        if self.survey is None and self._frames is None:
+            self.survey = self._stored.load()
         if self.survey is None and self._survey_frames(deadline):
             self.survey = replace(Survey.of(self._views), scenes=tuple(self._scenes))
+            self._stored.save(self.survey, self._origins)
         return self.survey
 
     def close(self) -> None:
@@ -175,8 +184,7 @@ class Surveyor:
             index, clip = numbered
             return index, clip, None if index in self._second_looks else self._view_frame(clip)
 
-        reading, lut, size = self._settings.reading, self._settings.lut, tracking_size(self._source.info)
-        with closing(read_frames(self._source, self._remaining, size, reading, lut)) as clips:
+        with closing(self._source.read(self._remaining, tracking_size(self._info))) as clips:
             yield from parallel_map(view, clips, min(available_cores(), _MOST_THREADS))
 
     def _add_frame(self, index: int, clip: Clip, found: _Found | None) -> None:
@@ -188,6 +196,7 @@ class Surveyor:
             self._is_new = bool(found.views) and not self._had_faces
             self._had_faces = bool(found.views)
         self._views += found.views
+        self._origins |= {appearance: (index, face) for appearance, face in found.faces.items()}
         if found.scene:
             self._scenes.append((float(clip.pts[0]), found.scene.classes, found.scene.observed_sky))
 
@@ -195,14 +204,14 @@ class Surveyor:
         if len(self._indices) >= _LEAST_FRAMES:
             _log.info(
                 "Surveying the people in %s: %d of %d frames",
-                self._source.info.path.name,
+                self._info.path.name,
                 done,
                 len(self._indices),
                 extra={"event": "survey"},
             )
 
     def _view_frame(self, clip: Clip) -> _Found:
-        time_s = float(clip.pts[0] - self._source.info.start)
+        time_s = float(clip.pts[0] - self._info.start)
         canvas = Canvas.of(clip)
         if not (detections := search_frame(self._tracker.models, canvas, 0)):
             return _Found()
@@ -223,7 +232,10 @@ class Surveyor:
         _, matte = Labeller().label(Labels(), people, canvas, parsed, None)
         assert matte is not None
         frame = SourceFrame.of(clip, canvas, matte)
-        return _Found(view_faces(self._tracker.models, people, frame, time_s), scene)
+        views = view_faces(self._tracker.models, people, frame, time_s)
+        faces = {person.place: seen.track.face for person, seen in people.with_faces}
+        meshes = {one.appearance: faces[one.place] for one in views if one.appearance.pattern is not None}
+        return _Found(views, scene, meshes)
 
 
 def _look_coarsely(model: SceneModel, rgb: Plane) -> Plane:

@@ -13,11 +13,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameMatch, match_frames
 from scenivid.engine.prestylized.screening import FrameWindow, Screen
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.style_source import PrestylizedSource, find_style_source
 from scenivid.errors import ConfigError, InputError
 from scenivid.motion.consistency import working_size
@@ -67,7 +67,7 @@ class PrestylizedReader:
         self._reading = replace(reading or settings.reading, rate_hz=None).for_result_of(source.info)
         self._video = IndexedReader(path, self._reading)
         self._source_copy: IndexedReader | None = None
-        self._cuts = SourceCuts(source, reading or settings.reading, settings.lut)
+        self._cuts = SourceAnalysis(source, reading or settings.reading, settings.lut).cuts
         self._position = 0
         self._has_noted_failure = False
         self.notes = [] if notes is None else notes

@@ -5,33 +5,24 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from fractions import Fraction
 from functools import partial
-from math import ceil
 from pathlib import Path
 
 import numpy as np
 
+from scenivid.engine.analysis.cuts import SourceCuts
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.preview.footage import Footage, cached_scan, open_at
-from scenivid.engine.settings import StylizeSettings, shot_entries
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.shots.entries import ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.errors import ConfigError
 from scenivid.video.frame_clock import FrameClock
 
 MAX_CUT_SEARCH_S = 30.0
 """Seconds that one request may search for scene cuts."""
-STEP_S = 2.5
-"""Seconds that `find_last_cut` searches at a time."""
+_STEP_FRAMES = 75
+"""Frames that `find_last_cut` searches at a time."""
 _CHECK_WAIT_S = 2.0
 """Seconds for which `check_entries` waits for cuts. The run checks what is undecided by then."""
-
-
-def locate_edits(source: Path, settings: StylizeSettings) -> dict[int, bool]:
-    """The `SourceCuts.edits` of the settings' entries."""
-    if not (entries := shot_entries(settings)):
-        return {}
-    return list_edits(locate_entries(entries, FrameClock(source, settings.reading, scan=cached_scan(source))))
 
 
 def cuts_between(
@@ -55,22 +46,18 @@ def cuts_between(
         assert reader.seconds is not None
         times = reader.seconds.round(6)
         first, last = np.searchsorted(times, (round(max(start, 0), 6), round(end, 6)), "right") - 1
-        cuts = SourceCuts(reader, source.reading, lut, edits)
+        cuts = SourceAnalysis(reader, source.reading, lut, edits or {}).cuts
         return [float(times[one]) for one in cuts.between(first, last)]
 
 
-def find_last_cut(
-    source: Footage, start: Fraction, end: Fraction, deadline: float, settings: StylizeSettings
-) -> Fraction | None:
-    """The time of the last cut up to `end`, or else `start`; None if `time.monotonic` passes `deadline`."""
-    edits = locate_edits(source.path, settings)
-    for index in reversed(range(int(start / STEP_S), ceil(end / STEP_S))):
-        if time.monotonic() > deadline:
+def find_last_cut(cuts: SourceCuts, first: int, last: int, deadline: float) -> int | None:
+    """The last cut up to frame `last`, or else `first`; None if `time.monotonic` passes `deadline`."""
+    for end in range(last, first, -_STEP_FRAMES):
+        if end < last and time.monotonic() > deadline:
             return None
-        found = cuts_between(source, index * STEP_S, (index + 1) * STEP_S, settings.lut, edits)
-        if cuts := [cut for cut in found if round(float(start), 6) < cut <= round(float(end), 6)]:
-            return Fraction(cuts[-1])
-    return start
+        if found := cuts.between(max(end - _STEP_FRAMES, first), end):
+            return found[-1]
+    return first
 
 
 def check_entries(source: Footage, entries: Iterable[ShotEntry], title: str, lut: Path | None) -> None:
@@ -78,7 +65,7 @@ def check_entries(source: Footage, entries: Iterable[ShotEntry], title: str, lut
     clock = FrameClock(source.path, source.reading, title, cached_scan(source.path))
     located = locate_entries(entries, clock)
     with open_at(_skipping_damage(source), None) as reader:
-        cuts = SourceCuts(reader, source.reading, lut, list_edits(located))
+        cuts = SourceAnalysis(reader, source.reading, lut, list_edits(located)).cuts
         check_shots_differ(located, partial(cuts.separate, deadline=time.monotonic() + _CHECK_WAIT_S))
 
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+from scenivid.engine.analysis.source import SourceAnalysis
+from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.paths import cached_by_file
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import VideoScan, open_scanned, open_video, scan_video
@@ -41,6 +43,13 @@ def open_at(source: Footage, start: Fraction | None) -> VideoReader:
     if scan := cached_scan(source.path):
         return open_scanned(scan, start, settings=source.reading)
     return open_video(source.path, start=start, how=source.reading)
+
+
+def open_analysis(source: Footage, settings: StylizeSettings) -> SourceAnalysis:
+    """The analysis that a run with these settings has."""
+    with open_at(source, None) as reader:
+        reader.info = with_tone_map(reader.info, settings.reading.tone_map)
+        return SourceAnalysis.of(reader, settings)
 
 
 def with_tone_map(info: VideoInfo, tone_map: str | None) -> VideoInfo:

@@ -53,7 +53,7 @@ def prepare_still(request: Request) -> Request:
     source = Footage(info.path, *size, float(info.rate_hz), length_s, False, settings.reading)
     whole = replace(settings, start=None, duration=None)
     # Damage in an earlier frame leaves the still to its own.
-    with closing(LeadIn(request.model_cache)) as lead_in, suppress(InputError):
+    with closing(LeadIn(request.model_cache, is_exact=True)) as lead_in, suppress(InputError):
         while True:
             shot, done = lead_in.follow(source, time_s, whole, time.monotonic() + _REPORT_S)
             if done == 1:

@@ -41,14 +41,14 @@ STATE_CLASSES = {
     "Observation": "stages.colour_memory.history",
     "OverlayTrack": "stages.overlays.tracking",
     "PaletteState": "stages.stylize.palette_transfer",
-    "PersonsState": "stages.persons.stage",
+    "PersonsState": "stages.persons.state",
     "PetLook": "effects.pets",
     "PetTracks": "perception.pets.tracking",
     "Planes": "imaging.planes",
     "PrintTrack": "stages.overlays.prints",
     "RecentLight": "stages.colour_memory.light_response",
     "SharedCast": "anime.shared_cast",
-    "ShotState": "engine.shot_state",
+    "ShotState": "stages.shot_state",
     "SkyState": "effects.sky.layer",
     "Survey": "anime.survey",
     "TextureState": "effects.textures.layer",
@@ -82,24 +82,24 @@ def save_states(states: object, path: Path, key: bytes | None = None) -> None:
         TypeError: they hold a type that can't be stored, which is a bug in a stage.
         OSError: the file can't be written.
     """
-    content = _serialize(states)
+    content = serialize(states)
     if key is not None:
-        content = _serialize({_ENCRYPTED: np.frombuffer(encrypt(content, key), np.uint8)})
+        content = serialize({_ENCRYPTED: np.frombuffer(encrypt(content, key), np.uint8)})
     path.write_bytes(content)
 
 
 def load_states(path: Path, key: bytes | None = None) -> Any:
     """Read what `save_states` wrote with this key or with none; raise `CheckpointError` if it is unusable."""
     try:
-        states = _deserialize(path.read_bytes())
+        states = deserialize(path.read_bytes())
         if isinstance(states, dict) and _ENCRYPTED in states:
-            states = _deserialize(decrypt(states[_ENCRYPTED].tobytes(), key or b""))
+            states = deserialize(decrypt(states[_ENCRYPTED].tobytes(), key or b""))
     except (OSError, SafetensorError, ValueError, KeyError, TypeError, AttributeError, ImportError) as exc:
         raise DamagedRunError(f"{path} is damaged: {RESTART_ADVICE} ({exc})") from exc
     return states
 
 
-def _serialize(states: object) -> bytes:
+def serialize(states: object) -> bytes:
     tensors: dict[str, Any] = {}
     header = {_HEADER_KEY: json.dumps(_pack(states, tensors))}
     if any(map(_is_tensor, tensors.values())):
@@ -109,7 +109,7 @@ def _serialize(states: object) -> bytes:
     return save(tensors, header)
 
 
-def _deserialize(content: bytes) -> Any:
+def deserialize(content: bytes) -> Any:
     # The library reads the header only of a file; see https://github.com/huggingface/safetensors#format.
     header_end = _LENGTH_BYTES + int.from_bytes(content[:_LENGTH_BYTES], "little")
     structure = json.loads(content[_LENGTH_BYTES:header_end])["__metadata__"][_HEADER_KEY]

@@ -8,13 +8,11 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.keywords import keywords_in_errors
-from scenivid.engine.settings import StylizeSettings, merge_settings, shot_entries
-from scenivid.engine.shots.cuts import SourceCuts
-from scenivid.engine.shots.entries import list_edits, locate_entries
+from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import ConfigError
 from scenivid.video.container import is_pipe
-from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import open_video
 
 
@@ -52,10 +50,9 @@ def find_shots(source: Path, settings: StylizeSettings) -> list[Shot]:
     """As `list_shots`, but errors name the flags of the command line."""
     if is_pipe(source):
         raise ConfigError("the shots of a pipe can't be listed: save the video as a file first")
-    edits = list_edits(locate_entries(shot_entries(settings), FrameClock(source, settings.reading)))
     with open_video(source, "pyav", how=settings.reading) as reader:
         assert reader.seconds is not None
-        cuts = SourceCuts.watch(reader, settings.reading, settings.lut, edits)
+        cuts = SourceAnalysis.of(reader, settings).watch()
         if not cuts.is_complete:
             deque(reader.sdr_frames_at(()), 0)  # unlike the list's own search, this reports damage
         firsts = [0, *cuts.between(0, len(reader.seconds) - 1)]

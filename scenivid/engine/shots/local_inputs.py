@@ -12,10 +12,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from scenivid.engine.analysis.cuts import SourceCuts
 from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
 from scenivid.engine.resume.fingerprint import digest_json
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.video.frame_clock import FrameClock
 
 if TYPE_CHECKING:

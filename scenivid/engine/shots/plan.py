@@ -15,13 +15,14 @@ from functools import cache, cached_property, partial
 from itertools import groupby
 from pathlib import Path
 
+from scenivid.engine.analysis.cuts import SourceCuts
+from scenivid.engine.analysis.source import open_clock
 from scenivid.engine.chain import Chain
 from scenivid.engine.objects.chosen import ObjectTracks
 from scenivid.engine.request import Request
 from scenivid.engine.resume.fingerprint import digest_json, digest_look, digest_looks
 from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.shots.entries import Located, ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.engine.shots.local_inputs import LocalInputs
 from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
@@ -33,7 +34,7 @@ from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import Cut, LeadIn, SegmentLengths, ShotTracker
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.frame_clock import FrameClock
-from scenivid.video.open import VideoScan, open_video
+from scenivid.video.open import open_video
 from scenivid.video.random_access import frame_index_at
 from scenivid.video.reading.reader import VideoReader
 
@@ -211,7 +212,7 @@ class ShotPlanner:
 
     @cached_property
     def _local_inputs(self) -> LocalInputs:
-        objects = partial(ObjectTracks, replace(self.request, cut_edits=list_edits(self._entries)))
+        objects = partial(ObjectTracks, self.request)
         return LocalInputs(self._clock, self._source_cuts, self.reader.info.start, cache(objects))
 
     @cached_property
@@ -224,9 +225,7 @@ class ShotPlanner:
 
     @cached_property
     def _clock(self) -> FrameClock:
-        timeline = self.reader.timeline
-        scan = None if timeline is None else VideoScan(self.reader.info, timeline)
-        return FrameClock(self.source, self.settings.reading, scan=scan)
+        return open_clock(self.reader, self.settings.reading)
 
     def _check_record(self, earlier: EarlierOutput | None) -> tuple[Record | None, str]:
         """The record from which shots can be copied, or the reason why there is none."""
@@ -250,7 +249,9 @@ class ShotPlanner:
 
     @cached_property
     def _source_cuts(self) -> SourceCuts:
-        return SourceCuts(self.reader, self.settings.reading, self.settings.lut, list_edits(self._entries))
+        analysis = self.request.open_analysis()
+        assert analysis is not None
+        return analysis.cuts
 
     @cached_property
     def _window(self) -> range:

@@ -75,12 +75,18 @@ class Appearance:
 
     @classmethod
     def read(cls, models: PeopleModels, head: Head, has_mesh: bool) -> Appearance:
-        colours = cls.read_colours(head, has_mesh)
-        if not has_mesh:
-            return colours
-        embedding = embed_crop(models, crop_face(head.face, head.frame)) if models.has_embedding else None
-        mirrored = _read_pattern(head.face, head.frame, _find_opposite_points(head.face))
-        return replace(colours, embedding=embedding, mirrored=mirrored)
+        colours = cls.read_colours(head, False)
+        return colours.with_face(models, head.face, head.frame) if has_mesh else colours
+
+    def with_face(self, models: PeopleModels, face: Face, frame: Canvas) -> Appearance:
+        """Add what is read at the landmarks."""
+        embedding = embed_crop(models, crop_face(face, frame)) if models.has_embedding else None
+        mirrored = _read_pattern(face, frame, _find_opposite_points(face))
+        return replace(self, pattern=_read_pattern(face, frame), embedding=embedding, mirrored=mirrored)
+
+    def without_face(self) -> Appearance:
+        """Only the mean colours, by which nobody can be recognized."""
+        return Appearance(self.levels, self.hues, self.hair)
 
     @classmethod
     def read_colours(cls, head: Head, has_mesh: bool) -> Appearance:

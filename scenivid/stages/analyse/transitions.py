@@ -222,6 +222,13 @@ class TransitionDetector:
         # If it goes on getting brighter, that is no flash.
         return cls(Handover(), time_s, (view,), (view,), change, _TIMING.flash_s if has_change else None)
 
+    @classmethod
+    def resume(cls, image: BgrThumbnail, time_s: float, handover: Handover) -> TransitionDetector:
+        """The state after a frame of which only the handover is known."""
+        is_midway = bool(handover.light or handover.content)
+        progress = is_midway, is_midway, bool(handover.content)
+        return replace(cls.begin_shot(image, time_s, progress), handover=handover)
+
     def after(self, image: BgrThumbnail, time_s: float, cut: bool) -> TransitionDetector:
         """The state after one more frame, given without its black bars. `cut` says whether it is one."""
         if cut or not self.recent:

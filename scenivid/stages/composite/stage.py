@@ -22,7 +22,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.formats import concatenate_clips, convert_format
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Frame, with_decided, with_state
 from scenivid.stages.pipeline import Closeable, PooledStage, Product
 from scenivid.stages.stylize.fetch import render_within_bars
 
@@ -149,7 +149,9 @@ class Composite(PooledStage):
         try:
             if waits:
                 turn.wait_for_earlier_frames()
-            return with_state(replace(part, result=self._frame(turn, part)), self)
+            decided: dict[str, Any] = {}
+            result = self._frame(turn, part, decided)
+            return with_state(with_decided(replace(part, result=result), **decided), self)
         finally:
             turn.end()
 
@@ -196,7 +198,7 @@ class Composite(PooledStage):
                     light=lights[index],
                     letterboxed=tuple(filter(None, [batch.letterboxed[index]])),
                 )
-                return self._frame(turn, frame)
+                return self._frame(turn, frame, {})
             finally:
                 turn.end()
 
@@ -205,7 +207,7 @@ class Composite(PooledStage):
             frames = [pool.submit(copy_context().run, composite, i, turn) for i, turn in enumerate(turns)]
             return concatenate_clips([frame.result() for frame in frames])
 
-    def _frame(self, turn: Turn, frame: Frame) -> Clip | StoredClip:
+    def _frame(self, turn: Turn, frame: Frame, decided: dict[str, Any]) -> Clip | StoredClip:
         source = frame.source
         styled = frame.result
         assert styled is not None
@@ -233,6 +235,7 @@ class Composite(PooledStage):
             handover=frame.handover,
             overlays=overlays.opacity if overlays else None,
             optional=self._optional,
+            decided=decided,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         if self._textures or self._overlay or self._masking:

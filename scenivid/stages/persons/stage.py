@@ -10,7 +10,7 @@ from typing import Any
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
-from scenivid.anime.faces.cast import Cast, Kept, Role
+from scenivid.anime.faces.cast import NO_ROLE, Cast, Kept, Role
 from scenivid.anime.faces.coverage import map_heads
 from scenivid.anime.faces.looks import Looks, follow_looks
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
@@ -22,27 +22,14 @@ from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.perception.person import NamedHead, Person
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, Part, with_state
+from scenivid.stages.frame import Frame, Part, with_decided, with_state
+from scenivid.stages.persons.state import PersonsState
 from scenivid.stages.pipeline import Stage, Step
 
 Chooser = Callable[[Fraction, Person, Sequence[Person]], CharacterChoices | Kept]
 """Returns the user's choices for one of the persons in the frame with this timestamp."""
 _Tracked = tuple[Cast, Canvas | None, PlaneMotion | None]
 """The people of a frame, the frame unless nobody is there, and its motion within the shot."""
-
-
-@dataclass(frozen=True, eq=False)
-class PersonsState:
-    """The people of a shot after a frame, and their paints."""
-
-    cast: Cast = field(default_factory=Cast)
-    paints: PaintState = field(default_factory=PaintState)
-
-    def for_preview(self) -> PersonsState:
-        """What holds at any frame size."""
-        return PersonsState(
-            Cast(self.cast.people.without_faces(), looks=self.cast.looks), PaintState(self.paints.persons)
-        )
 
 
 @dataclass(eq=False)
@@ -95,6 +82,8 @@ class FollowPersons(Stage):
             return part
         states, mattes, head_maps = zip(*(self._paint(part, *one) for one in enumerate(tracked)), strict=True)
         part = replace(part, casts=tuple(state.cast for state in states), mattes=tuple(filter(None, mattes)))
+        surveyed = sum(role is not NO_ROLE for role in self.roles)
+        part = with_decided(part, persons=self._state.for_preview(surveyed))
         if part.skipped or not part.mattes:
             return with_state(part, self)
         heads = Heads(*split(self.backend.upload(head_maps)))

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import torch
 
-from scenivid.engine.shots.cuts import SourceCuts
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.imaging.letterbox import BarDetector, rgb_luma_sampler
 from scenivid.pixels import to_float, to_pixels
 from scenivid.training.prepare.crops import Image, analysis_copy, luma
@@ -84,7 +84,7 @@ def detect_shots(
     Raises:
         InputError: the video is damaged beyond reading.
     """
-    cuts = SourceCuts.watch(reader, _READING)
+    cuts = SourceAnalysis(reader, _READING).watch()
     shot: _OpenShot | None = None
     first = resume.frame if resume is not None else 0
     for number, seconds, image in numbered_frames(reader, resume):

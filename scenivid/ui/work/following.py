@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.build import select_device
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.source import ObjectSource
 from scenivid.engine.objects.track import ObjectTrack
 from scenivid.machine.atomic import write_file
 from scenivid.objects.selection import ObjectEdit
@@ -25,7 +25,7 @@ def follow_object(values: Mapping[str, Any], meter: Meter) -> None:
     """Cache the object's mattes. The task's result has the times `covered` so far, and its `spans` there."""
     path, choices = Path(values["source"]), Choices(**values["choices"])
     settings = choices.settings(values["device"], source=path)
-    source = ObjectSource.open(path, settings.reading, settings.lut)
+    source = SourceAnalysis.open(path, settings)
     start, duration = exact_time(choices.start), exact_time(choices.duration)
     picker = ObjectPicker(source, str(select_device(settings.device)))
     track = ObjectTrack(picker, ObjectEdit.parse(values["object"], start).selection)

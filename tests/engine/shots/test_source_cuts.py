@@ -6,7 +6,6 @@ import os
 import shutil
 import subprocess
 from dataclasses import replace
-from fractions import Fraction
 from math import inf
 from threading import Thread
 from unittest.mock import Mock
@@ -20,10 +19,11 @@ from systems import needs_fifos
 from scenivid import ConfigError, StylizeSettings, frames, list_shots, stylize
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
+from scenivid.engine.analysis import cuts
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.preview.cuts import cuts_between, find_last_cut
 from scenivid.engine.preview.footage import Footage
 from scenivid.engine.resume.migration import migrate_states
-from scenivid.engine.shots import cuts
 from scenivid.engine.stream import stylize_clips
 from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.machine.compiled_cache import cut_cache
@@ -89,7 +89,7 @@ def test_the_reader_for_a_gpu_records_the_cuts_too(video, searches, caplog):
     caplog.set_level("DEBUG", "scenivid.video")  # it says why decord was given up
     make_video(video, size=(128, 64))  # with AVX-512, decord takes the padding of 96 pixels for a channel
     with open_video(video, batches=True) as reader:
-        found = cuts.SourceCuts.watch(reader, ReadSettings())
+        found = SourceAnalysis(reader).watch()
         times = [pts for clip in reader.clips(5) for pts in clip.pts if found.begins_shot(pts)]
     assert reader.decoder == "decord (auto)" and not reader.notes, caplog.text
     assert tuple(round(25 * time) for time in times) == CUTS and not searches.called
@@ -100,9 +100,8 @@ def test_a_preview_has_the_cuts_that_entries_add_and_remove(video, seen):
     with open_video(video) as reader:
         assert len(list(stylize_clips(reader.clips(1), settings, origin=reader))) == 48
     assert seen == [0, 14, *FIRSTS[2:]]
-    source = Footage(video, 96, 64, 25.0, None, False, ReadSettings())
-    last_cuts = [find_last_cut(source, Fraction(0), Fraction(end, 25), inf, settings) for end in (12, 20)]
-    assert [round(25 * time) for time in last_cuts] == [0, 14]
+    edited = SourceAnalysis.open(video, settings).cuts
+    assert [find_last_cut(edited, 0, end, inf) for end in (12, 20)] == [0, 14]
 
 
 @needs_fifos

@@ -9,26 +9,23 @@ from __future__ import annotations
 import time
 import zlib
 from collections.abc import Generator, Iterator, Mapping
-from contextlib import closing, suppress
+from contextlib import closing
 from copy import copy
 from fractions import Fraction
 from functools import cached_property, lru_cache
 from itertools import count
 from math import inf
-from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.engine.analysis import cache_prefix
-from scenivid.machine.compiled_cache import cut_cache, entry_name, file_checksum
+from scenivid.engine.analysis.frames import SourceFrames
+from scenivid.machine.compiled_cache import cut_cache, file_checksum
 from scenivid.pixels import Clip
 from scenivid.stages.analyse import cuts as detection
 from scenivid.video.colour_conversion import Lut
-from scenivid.video.digests import file_digest
 from scenivid.video.random_access import SEEK_DISTANCE, frame_index_at
-from scenivid.video.reading.reader import VideoReader, thumbnail_info, thumbnail_size
-from scenivid.video.reading.settings import ReadSettings
+from scenivid.video.reading.reader import thumbnail_info, thumbnail_size
 from scenivid.video.sampling import read_frames
 
 _UNKNOWN, _NO_CUT, _CUT = range(3)
@@ -40,38 +37,15 @@ _WARM_UP = 12
 class SourceCuts:
     """Says which frames of a source begin a shot. Frames count from the source's first; not thread-safe."""
 
-    def __init__(
-        self,
-        source: VideoReader,
-        reading: ReadSettings,
-        lut: Path | None = None,
-        edits: Mapping[int, bool] | None = None,
-    ) -> None:
-        """The range and the size of `source` don't matter. Log footage needs its `lut` for its contrast.
-
-        `edits` are the frames at which the user has added (True) or removed (False) a cut.
-        """
-        self.edits = edits or {}
-        self._source = source
-        self._reading = reading
-        self._lut = None if source.info.color.hdr else lut  # thumbnails are tone-mapped already
+    def __init__(self, frames: SourceFrames, edits: Mapping[int, bool]) -> None:
+        """Log footage needs its LUT for its contrast. `edits` are as in `SourceAnalysis`."""
+        self.edits = edits
+        self._frames, self._source = frames, frames.reader
+        self._lut = None if frames.reader.info.color.hdr else frames.lut  # thumbnails are tone-mapped already
         self._piped: set[Fraction] = set()
         """The timestamps of the cuts in a pipe, whose frames have no indices."""
         self._search: Generator[int, None, None] | None = None
         self._searched = range(0)
-
-    @classmethod
-    def watch(
-        cls,
-        reader: VideoReader,
-        reading: ReadSettings,
-        lut: Path | None = None,
-        edits: Mapping[int, bool] | None = None,
-    ) -> SourceCuts:
-        """Return the cuts that a reader records. The first call must precede the reading."""
-        if not isinstance(reader.watcher, cls):
-            reader.watcher = cls(reader, reading, lut, edits)
-        return reader.watcher
 
     @property
     def is_complete(self) -> bool:
@@ -152,25 +126,20 @@ class SourceCuts:
         source = copy(self._source)
         source.info, source.profile = thumbnail_info(source.info), b""
         frames = range(first, len(self._states))
-        with closing(read_frames(source, frames, thumbnail_size(source.info), self._reading, None)) as read:
+        size = thumbnail_size(source.info)
+        with closing(read_frames(source, frames, size, self._frames.reading, None)) as read:
             yield from self.record(clip for _, clip in read)
 
     def _save(self) -> None:
         """Cache what is known, unless it may come from a file that has replaced the source."""
-        with suppress(OSError):
-            if self._key == self._identify():
-                cut_cache().write(self._key, zlib.compress(self._load().tobytes()))
-                return
-        _shared_states.cache_clear()
+        if self._frames.is_unchanged:
+            cut_cache().write(self._key, zlib.compress(self._load().tobytes()))
+        else:
+            _shared_states.cache_clear()
 
     @cached_property
     def _key(self) -> str:
-        return self._identify()
-
-    def _identify(self) -> str:
-        info = self._source.info
-        read_as = info.frames, info.names, self._reading.deinterlace, self._lut and file_digest(self._lut)
-        return cache_prefix(info.path) + entry_name(read_as, file_checksum(detection.__file__))
+        return self._frames.name_entry(file_checksum(detection.__file__))
 
     @cached_property
     def _states(self) -> NDArray[np.uint8]:

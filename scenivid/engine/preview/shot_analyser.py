@@ -7,17 +7,14 @@ from typing import Any
 
 from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
+from scenivid.engine.analysis.later_frames import read_later_frames
 from scenivid.engine.build import Request, plan_on_host
-from scenivid.engine.later_frames import read_later_frames
 from scenivid.engine.resume.model_files import allow_face_models
-from scenivid.engine.shot_state import ShotState
-from scenivid.engine.shots.cuts import SourceCuts
 from scenivid.engine.stage_list import analysis_stages, host_scene, persons_stage
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.expose import Expose
-from scenivid.stages.frame import Frame
+from scenivid.stages.frame import Frame, with_decided
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import ShotTracker
 
@@ -30,23 +27,21 @@ class ShotAnalyser:
         plan = plan_on_host(request)
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
-        settings, origin = request.settings, request.origin
-        cuts = origin and SourceCuts.watch(origin, settings.reading, settings.lut, request.cut_edits)
-        self._shots = shots = ShotTracker(transitions=True, listed=cuts.begins_shot if cuts else None)
+        settings, source = request.settings, request.open_analysis()
+        listed = source.watch().begins_shot if source else None
+        shots = ShotTracker(request.segment_lengths, transitions=True, listed=listed)
         backend = PlaneBackend(plan.format, shots)
         models = face_models([], allow_face_models(settings)) if plan.effects.faces else None
-        self._persons = persons_stage(request, plan, backend, models)
-        self._survey = request.shot.survey
-        self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
-        self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
+        persons = persons_stage(request, plan, backend, models)
+        self._stages = analysis_stages(request, plan, backend, Dis(), persons)
         scene_model = host_scene(request, plan, models) if models and plan.layered else None
-        self._sky = sky_layer(settings.effects, read_later_frames(request), scene_model)
+        self._sky = sky_layer(settings.effects, read_later_frames(request.open_analysis()), scene_model)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
         self._skips_effects = plan.schedule.kind != "interpolation"
         self._pixel_aspect = request.pixel_aspect
 
-    def step(self, clip: Clip | StoredClip) -> ShotState:
-        """Analyse the next frame."""
+    def step(self, clip: Clip | StoredClip) -> Frame:
+        """Analyse the next frame, and return it with what was `decided`."""
         frame = Frame(clip, 0)
         for stage in self._stages:
             frame = stage(frame)
@@ -65,14 +60,8 @@ class ShotAnalyser:
                 overlays=frame.own_overlays.opacity if frame.own_overlays else None,
             )
             self._sky.follow(scene)
-        persons = self._persons.state() if self._persons else None
-        return ShotState(
-            self._expose.adaptation if self._expose else None,
-            self._sky.state() if self._sky else None,
-            self._shots.transitions,
-            persons.for_preview() if persons else None,
-            self._survey,
-        )
+            frame = with_decided(frame, **scene.decided)
+        return frame
 
     def state(self) -> list[object]:
         """A snapshot from which an analyser of the same request can continue."""

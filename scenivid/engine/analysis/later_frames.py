@@ -9,14 +9,12 @@ from math import ceil
 from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import ANALYSIS_SIDE
-from scenivid.engine.request import Request
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.analysis.frames import SourceFrames
 from scenivid.imaging.canvas import Canvas
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip
 from scenivid.video.random_access import frame_index_at
-from scenivid.video.reading.reader import VideoReader
-from scenivid.video.sampling import read_frames, should_seek
+from scenivid.video.sampling import should_seek
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.fades import LaterFrames
@@ -24,22 +22,17 @@ if TYPE_CHECKING:
 _LONGEST_S = 5
 
 
-def read_later_frames(request: Request) -> LaterFrames | None:
+def read_later_frames(frames: SourceFrames | None) -> LaterFrames | None:
     """None for a pipe and for frames that a caller supplies."""
-    source = request.reader or request.origin
-    if source is None or source.seconds is None:
-        return None
-    return _LookAhead(source, request.settings)
+    return _LookAhead(frames) if frames and frames.reader.seconds is not None else None
 
 
 class _LookAhead:
     """Reads on from one call to the next, so that a run's look-aheads decode no frame twice."""
 
-    def __init__(self, source: VideoReader, settings: StylizeSettings) -> None:
-        assert source.seconds is not None
-        self._source = source
-        self._settings = settings
-        self._frames = len(source.seconds)
+    def __init__(self, frames: SourceFrames) -> None:
+        self._read_frames, self._source = frames.read, frames.reader
+        self._frames = frames.starts.count
         self._lock = threading.RLock()  # another thread may close the source
         self._clips: Generator[tuple[int, Clip], None, None] | None = None
         self._current = 0
@@ -78,11 +71,10 @@ class _LookAhead:
             return self._ahead.get(wanted)
 
     def _open(self) -> Generator[tuple[int, Clip], None, None]:
-        info, settings = self._source.info, self._settings
+        info = self._source.info
         size = working_size(info.height, info.width, ANALYSIS_SIDE)
         # The current frame is included, because the next one is deinterlaced with it.
-        indices = range(self._current, self._frames)
-        self._clips = read_frames(self._source, indices, size, settings.reading, settings.lut)
+        self._clips = self._read_frames(range(self._current, self._frames), size)
         self._last = self._current
         if self._source.is_reading:
             self._source.companions.callback(self._close)
