@@ -31,7 +31,9 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
-from scenivid.stages.objects import MaskInbetweens, MaskObjects, PlaceObjects, Thing, spare_faces
+from scenivid.stages.objects.masking import MaskInbetweens, MaskObjects
+from scenivid.stages.objects.placing import PlaceObjects
+from scenivid.stages.objects.things import Thing, spare_faces
 from scenivid.stages.overlays.copying import Grade
 from scenivid.stages.overlays.faces import search_tiles
 from scenivid.stages.overlays.late import KeepLateCaptions

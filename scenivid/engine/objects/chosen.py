@@ -20,7 +20,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.objects.carry import read_opacity
 from scenivid.objects.selection import CEL_ACTIONS, ObjectEdit, Selection
 from scenivid.progress import Meter, step_display
-from scenivid.stages.objects import Thing, contains_face
+from scenivid.stages.objects.things import Thing, contains_face
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
