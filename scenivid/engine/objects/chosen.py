@@ -58,8 +58,9 @@ class ObjectTracks:
                     f"--object {edit} needs a style that draws cels: use --style anime or scene with"
                     " --layers on, or the action keep or only"
                 )
-            _ = track.selected
-            things.append(Thing(edit.action, partial(self._read, track), edit.colour))
+            matte = read_opacity(track.selected)
+            selected = self._picker.read([track.frame])[0], matte
+            things.append(Thing(edit.action, partial(self._read, track), edit.colour, selected=selected))
         return things
 
     def assign_roles(

@@ -18,6 +18,7 @@ from scenivid.perception.person import HeadPlace, Person
 from scenivid.stages.overlays.faces import map_features
 
 if TYPE_CHECKING:
+    from scenivid.objects.sam import Image
     from scenivid.stages.persons.stage import Chooser
 
 _COVERED = 0.7
@@ -36,6 +37,8 @@ class Thing:
     colour: Rgb | None = None
     roles: Collection[int] = ()
     """The people whose faces the selection contained."""
+    selected: tuple[Image, Plane] | None = None
+    """The frame of the selection and the matte there, from which its own colours are learned."""
 
 
 def contains_face(matte: Plane | None, face: HeadPlace) -> bool:
