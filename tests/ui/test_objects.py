@@ -12,8 +12,8 @@ from test_cast import client as client
 from test_cast import upload
 from test_shots_api import render
 
+from scenivid.engine.analysis import cuts
 from scenivid.engine.objects.track import Span
-from scenivid.engine.shots import cuts
 from scenivid.errors import ConfigError
 from scenivid.objects.sam import load_sam
 from scenivid.progress import Meter
