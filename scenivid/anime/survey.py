@@ -107,6 +107,8 @@ class Survey:
     """Their `Character.name`, if several videos share one cast. Those that `include` has added have none."""
     scenes: tuple[tuple[float, Plane, Plane | None], ...] = ()
     """For the render: the time, `SceneMap.classes` and `observed_sky` of each surveyed frame with people."""
+    other_views: Mapping[int, tuple[tuple[float, HeadPlace], ...]] = field(default_factory=dict)
+    """As `portraits`, by the index of each person: their further views with landmarks, the best first."""
 
     @classmethod
     def of(cls, views: Sequence[FaceView]) -> Survey:
@@ -122,6 +124,7 @@ class Survey:
             tuple(map(_decide_role, groups, looks, best)),
             tuple((view.time_s, view.place) for view in best),
             {index: one for index, one in enumerate(looks) if one},
+            other_views=dict(enumerate(map(_list_other_views, groups))),
         )
 
     def include(self, face: Appearance) -> tuple[Survey, int]:
@@ -256,6 +259,11 @@ def _drop_obscured(
 def weigh_view(view: FaceView) -> float:
     """How much a view counts among those of its person."""
     return (view.quality + _POOR) * view.colours.lighting
+
+
+def _list_other_views(views: Sequence[FaceView]) -> tuple[tuple[float, HeadPlace], ...]:
+    _, *others = sorted(views, key=weigh_view, reverse=True)
+    return tuple((view.time_s, view.place) for view in others if view.quality > 0)
 
 
 def _combine_accessories(views: Sequence[FaceView]) -> Accessories:

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import asdict, replace
 from fractions import Fraction
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
 from scenivid.ui.choices import Choices
-from scenivid.ui.face_picker import list_portraits
+from scenivid.ui.face_picker import choose_portrait, list_views
 
 if TYPE_CHECKING:
     from scenivid.anime.survey import Survey
+    from scenivid.engine.people.face_paths import FacePlace
 
 FindFaces = Callable[[Fraction], list[dict[str, Any]]]
 """`describe_faces` for one source and its options, given a time."""
@@ -30,17 +32,17 @@ def add_point(choices: Choices, point: object) -> Choices:
 def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> list[dict[str, Any]]:
     """Describe the surveyed people, and then those whom only a point of `choices.character` selects.
 
-    Each entry is a face as in `describe_faces`, with the time of its frame as `at`.
+    Each entry is a face as in `describe_faces`, with the time of its frame as `at`. A surveyed person also
+    has the `points` of all their views.
     """
-    from scenivid.engine.people.face_paths import FacePlace
-
-    places = [FacePlace.around(head) for _, head in survey.portraits]
-    points = list_portraits(survey)
+    surveyed = list_views(survey)
     # A search takes a while, and the portraits' own points need none.
     values, namings = split_namings(choices.character)
-    needs_search = bool(namings) or not set(choices.face_points) <= set(map(str, points))
-    people: list[dict[str, Any]] = []
-    for place, point in zip(places, points, strict=True):
+    portraits = {str(next(iter(views))) for views in surveyed}
+    needs_search = bool(namings) or not set(choices.face_points) <= portraits
+
+    @cache
+    def describe(point: FacePoint, place: FacePlace) -> dict[str, Any]:
         own = {
             "character": str(point),
             "named_by": [],
@@ -49,7 +51,12 @@ def describe_cast(survey: Survey, choices: Choices, find_faces: FindFaces) -> li
         }
         faces = find_faces(point.time_s) if needs_search else []
         same = (face for face in faces if place.distance(FacePoint.parse(face["point"])) < _SAME_FACE)
-        people.append(next(same, own) | asdict(place) | {"point": str(point), "at": float(point.time_s)})
+        return next(same, own) | asdict(place) | {"point": str(point), "at": float(point.time_s)}
+
+    people: list[dict[str, Any]] = []
+    for views in surveyed:
+        point = choose_portrait(views, lambda *view: bool(describe(*view)["named_by"]))
+        people.append(describe(point, views[point]) | {"points": list(map(str, views))})
     for text in list_points(None, values):
         if not any(text in person["chosen_by"] for person in people):
             time_s = FacePoint.parse(text).time_s

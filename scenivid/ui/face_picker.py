@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import asdict
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
@@ -17,7 +18,7 @@ from scenivid.perception.faces.roster import match_person
 from scenivid.perception.people_parser import people_parser
 
 if TYPE_CHECKING:
-    from scenivid.engine.people.face_paths import FacePath
+    from scenivid.engine.people.face_paths import FacePath, FacePlace
     from scenivid.engine.people.named_faces import NamedFace
 
 
@@ -46,7 +47,12 @@ def describe_faces(
     survey, roles = find_roles(survey, list(chosen.values()), named, models, parser)
     points = {roles[path]: str(path.point) for path in reversed(chosen.values())}
     points |= {roles[face]: str(face.path.point) for face in named if face.same is None}
-    points |= dict(enumerate(map(str, list_portraits(survey))))
+
+    def is_named(point: FacePoint, place: FacePlace) -> bool:
+        return any(face.is_at(point.time_s, place) for face in named)
+
+    for index, views in enumerate(list_views(survey)):
+        points[index] = str(choose_portrait(views, is_named))
 
     places = dict(search.places)
     for face in named:
@@ -76,9 +82,24 @@ def describe_faces(
     return faces
 
 
-def list_portraits(survey: Survey) -> list[FacePoint]:
-    """A point on the best view of each surveyed person."""
-    return [FacePoint.rounded(head.centre[0], head.centre[1], time_s) for time_s, head in survey.portraits]
+def list_views(survey: Survey) -> list[dict[FacePoint, FacePlace]]:
+    """The faces in which the survey saw each person, the best first."""
+    from scenivid.engine.people.face_paths import FacePlace
+
+    return [
+        {
+            FacePoint.rounded(head.centre[0], head.centre[1], time_s): FacePlace.around(head)
+            for time_s, head in (portrait, *survey.other_views.get(index, ()))
+        }
+        for index, portrait in enumerate(survey.portraits)
+    ]
+
+
+def choose_portrait(
+    views: dict[FacePoint, FacePlace], is_named: Callable[[FacePoint, FacePlace], bool]
+) -> FacePoint:
+    """The view that stands for a person. It avoids named faces, whose points mean whom they were named as."""
+    return next((point for point, place in views.items() if not is_named(point, place)), next(iter(views)))
 
 
 def reach_chosen_faces(

@@ -8,7 +8,7 @@ from fake_children import wait_until
 from fastapi.testclient import TestClient
 from servers import h264_clip
 
-from scenivid.engine.people.face_point import list_points, parse_naming, split_namings
+from scenivid.engine.people.face_point import FacePoint, list_points, parse_naming, split_namings
 from scenivid.engine.resume.states import save_states
 from scenivid.engine.resume.work_folder import work_folder
 from scenivid.perception.person import HeadPlace
@@ -22,6 +22,8 @@ from scenivid.ui.work.preview import SHOT_STATE, render_preview
 from scenivid.ui.work.render import render_job
 
 PORTRAITS = ["30%,50%@0.25", "70%,50%@0.5"]
+OTHER_VIEWS = ["30%,50%@0.125", "30%,50%@0.75"]
+"""Of the first person. Each shot lasts half a second."""
 POSITIONS = (30, 50, 70)
 """Of the three people in the first second, in percent of its width. The survey misses the middle one."""
 EMBEDDING = "0.123456"
@@ -33,6 +35,7 @@ def surveys(monkeypatch):
     calls = []
     heads = [HeadPlace(np.array([x, 0.5]), np.array([0.05, 0.08])) for x in (0.3, 0.7)]
     found = SimpleNamespace(portraits=list(zip((0.25, 0.5), heads, strict=True)), roster=[float(EMBEDDING)])
+    found.other_views = {0: [(0.125, heads[0]), (0.75, heads[0])]}
 
     def survey(lead_in, source, settings, deadline=None):
         calls.append(settings)
@@ -42,14 +45,18 @@ def surveys(monkeypatch):
         choices, namings = split_namings(settings.character)
         points = list_points(settings.keep_face, choices)
 
+        def is_in_shot(value):
+            return 2 * FacePoint.parse(parse_naming(value).point).time_s // 1 == 2 * time_s // 1
+
         def identify(x):
-            named_by = [value for value in namings if value.startswith(f"{x}%")]
-            return {"named_by": named_by, "character": parse_naming(named_by[0]).same if named_by else None}
+            named_by = [value for value in namings if value.startswith(f"{x}%") and is_in_shot(value)]
+            same = parse_naming(named_by[0]).same if named_by else None
+            chosen_by = [point for point in points if point.startswith(same or f"{x}%")]
+            return {"named_by": named_by, "character": same, "chosen_by": chosen_by}
 
         return [
             {"x": x / 100, "y": 0.5, "radius_x": 0.07, "radius_y": 0.11}
             | {"point": f"{x}%,51%@{float(time_s):.3g}"}
-            | {"chosen_by": [point for point in points if point.startswith(f"{x}%")]}
             | {"kept_by": [point for point in settings.keep_face or () if point.startswith(f"{x}%")]}
             | identify(x)
             for x in POSITIONS
@@ -97,6 +104,15 @@ def test_the_cast_has_the_surveyed_and_the_chosen_people_and_no_embedding(client
     assert [settings.face_recognition for settings in surveys] == ["off"] * 3
     refused = client.post("/api/cast", json=request | {"point": "left"})
     assert refused.status_code == 422 and refused.json()["error"].startswith("expected a point of the frame")
+
+
+def test_a_person_whose_best_view_is_named_as_another_is_listed_by_the_next(client, surveys, tmp_path):
+    source = upload(client, h264_clip(tmp_path / "a.mp4", frames=24))
+    request = {"source": source, "character": [f"30%,51%@0:is={PORTRAITS[1]}"]}
+    client.post("/api/cast", json=request)
+    person, _ = client.post("/api/cast", json=request).json()["people"]
+    assert (person["point"], person["at"], person["named_by"]) == (OTHER_VIEWS[1], 0.75, [])
+    assert person["points"] == [PORTRAITS[0], *OTHER_VIEWS]
 
 
 def test_the_cast_and_its_images_give_way_to_previews(client, surveys, tmp_path, monkeypatch):
