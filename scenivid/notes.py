@@ -18,6 +18,7 @@ class Note(StrEnum):
     NO_PERSON = "No person was found"
     NO_FACE_MODELS = "the face models are missing"
     NO_GLOW = "No glow was added"
+    NO_CELS = "the style draws no cels"
     MASK_UNIFORM = "The mask selects"
     MASK_DARK = "The mask is dark everywhere"
     GREEN_SCREEN = "the source looks like a green or blue screen"

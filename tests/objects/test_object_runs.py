@@ -122,6 +122,16 @@ def test_an_entry_selects_in_its_own_frame_however_it_is_written(video, model, a
     assert np.abs(result[20] - FRAMES[20])[core(REDS[20])].max() <= 1
 
 
+def test_a_shot_whose_style_has_no_cels_says_that_it_leaves_out_a_colour(video, model, capsys):
+    (file := video.with_name("shots.toml")).write_text('[[shot]]\nat = 0\nstyle = "aozora"\n')
+    options = "--style", "scene", "--duration", "0.1", "--quiet", "--shots", file
+    objects = "--object", f"{ON_RED}:colour=blue", "--object", f"{ON_RED}:keep"
+    assert not run("stylize", video, video.with_name("out.mp4"), *options, *objects)
+    printed = " ".join(capsys.readouterr().err.split())
+    assert printed.count("is left out") == 1
+    assert ":colour=blue is left out of this shot, because the style draws no cels" in printed
+
+
 def test_an_entry_within_the_last_frame_of_a_shot_selects_in_that_shot(video, model):
     result = render(video, PLAIN, shots=[{"at": 0.38, "object": "34%,31%:keep"}])
     assert np.abs(result[2] - FRAMES[2])[core(REDS[2])].max() <= 1

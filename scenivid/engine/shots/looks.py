@@ -12,6 +12,7 @@ from scenivid.engine.shots.entries import KEYFRAME_KEYS, ShotEntry, errors_at
 from scenivid.engine.style_source import KeyframeSource, find_style_source
 from scenivid.errors import ConfigError
 from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.notes import Note
 from scenivid.objects.selection import CEL_ACTIONS, read_action
 
 
@@ -40,6 +41,17 @@ def settings_for_entry(settings: StylizeSettings, entry: ShotEntry) -> StylizeSe
     return replace(
         shot, keep_face=None, character=shot.character if keeps_faces(settings, entry, shot) else None
     )
+
+
+def note_omitted_objects(settings: StylizeSettings, entry: ShotEntry) -> list[str]:
+    """A note for each object of the run whose action the entry's style can't draw."""
+    drawn = settings.object and settings_for_entry(settings, entry).object
+    return [
+        f"{entry.place}: --object {value} is left out of this shot, because {Note.NO_CELS}:"
+        " use the style anime or scene there"
+        for value in settings.object or ()
+        if value not in (drawn or ())
+    ]
 
 
 def keeps_faces(run: StylizeSettings, entry: ShotEntry, shot: StylizeSettings) -> bool:

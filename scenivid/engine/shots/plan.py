@@ -25,7 +25,7 @@ from scenivid.engine.resume.journal import Boundary, Journal, ShotStart
 from scenivid.engine.settings import StylizeSettings, resolve_times, shot_entries
 from scenivid.engine.shots.entries import Located, ShotEntry, check_shots_differ, list_edits, locate_entries
 from scenivid.engine.shots.local_inputs import LocalInputs
-from scenivid.engine.shots.looks import keeps_faces, settings_for_entry
+from scenivid.engine.shots.looks import keeps_faces, note_omitted_objects, settings_for_entry
 from scenivid.engine.shots.record import EarlierOutput, Record, digest_resolved, list_changes
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic
@@ -319,6 +319,7 @@ class ShotPlanner:
             if entry.cut is False and not self._source_cuts.detects(frame):
                 advice = "give the time that `scenivid shots` lists for the shot"
                 self.request.notes.append(f"{entry.place}: there is no cut to remove at that time: {advice}")
+            self.request.notes.extend(note_omitted_objects(self.settings, entry))
         return {find_shot(frame): self._align(entry, frame) for frame, entry in entries if entry.options}
 
     def _align(self, entry: ShotEntry, frame: int) -> ShotEntry:

@@ -52,15 +52,18 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         "/jobs",
         status_code=201,
         openapi_extra=JobBody.openapi(),
-        summary="Submit a job: a source and options",
+        summary="Submit a job: a source and options; ?omits_objects=true notes that objects were left out"
+        " because the style draws no cels",
     )
-    def submit(user: User, body: Annotated[JobBody, Depends(JobBody.read)]) -> dict[str, Any]:
+    def submit(
+        user: User, body: Annotated[JobBody, Depends(JobBody.read)], omits_objects: bool = False
+    ) -> dict[str, Any]:
         choices = body.choices(is_job=True)
         source = service.sources.find(user, body.source, choices)
         if entries := read_entries(choices.shots):
             check_entries(source, entries, source.title, read_configured(["lut"]).get("lut"))
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
-        return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
+        return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files, omits_objects))
 
     @router.post(
         "/estimate",

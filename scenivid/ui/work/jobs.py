@@ -72,6 +72,8 @@ class UiJob:
     """The time that its keyframes took to propagate before it was submitted."""
     updates: bool = False
     """Whether its result begins as a copy of an earlier one, whose unchanged shots it keeps."""
+    omits_objects: bool = False
+    """Whether the client has left out objects that need cels, which the result's notes then say."""
 
     def task_values(self, folder: Path, device: str) -> dict[str, Any]:
         """What `render_job` needs."""
@@ -166,6 +168,8 @@ class JobStore:
         report = (self.report(job) if done else None) or {}
         # That a format can't be resumed says nothing about a finished job.
         notes = [note for note in report.get("notes", ()) if Note.NOT_RESUMABLE not in note]
+        if job.omits_objects:
+            notes.append(f"An object's colour or drawing is left out where {Note.NO_CELS}")
         folders = [path.parent for path in job.files.values()]
         seconds = job.propagation_seconds + job.earlier_seconds + job.run_seconds if done else None
         hint = None if job.error is None else explain_error(job.error)

@@ -64,6 +64,7 @@ class Queue(ChildRunner):
         choices: Choices,
         keyframes: tuple[Path, ...] = (),
         files: Files = NO_FILES,
+        omits_objects: bool = False,
     ) -> UiJob:
         """Queue a job; `keyframes` and `files` are the files of the uploads that `choices` names.
 
@@ -83,7 +84,7 @@ class Queue(ChildRunner):
             name = unique_names([*{job.result for job in earlier}, name])[-1]
             job = UiJob(
                 new_id(), user, number, source.name, source.path, source.title, source.still, choices,
-                name, self._clock(), pictures=keyframes, files=dict(files),
+                name, self._clock(), pictures=keyframes, files=dict(files), omits_objects=omits_objects,
                 propagation_seconds=read_propagation_time(source.path, choices) if keyframes else 0.0,
             )  # fmt: skip
             return self._update(job)

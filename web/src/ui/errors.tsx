@@ -28,6 +28,7 @@ const NOTES: Record<string, Key | ""> = {
   no_face: "note_no_face",
   no_face_models: "note_no_models",
   no_glow: "note_no_glow",
+  no_cels: "note_no_cels",
   mask_uniform: "note_mask",
   mask_dark: "note_mask",
   green_screen: "note_green_screen",
