@@ -107,6 +107,24 @@ def first(page: sync_api.Page, held: list[sync_api.Route]) -> sync_api.Route:
     return held[0]
 
 
+@contextmanager
+def holding(page: sync_api.Page, route: str) -> Iterator[None]:
+    """The page's requests to this route reach the server only afterwards."""
+    held: list[sync_api.Route] | None = []
+
+    def hold(request: sync_api.Route) -> None:
+        if held is None:
+            request.continue_()
+        else:
+            held.append(request)
+
+    page.route(f"**/api/{route}", hold)
+    yield
+    waiting, held = held, None
+    for request in waiting or ():
+        request.continue_()
+
+
 def shot(page: sync_api.Page, name: str) -> None:
     """A screenshot, if somebody wants to look at them."""
     if PICTURES:

@@ -199,7 +199,7 @@ def test_a_double_click_removes_one_job_and_each_can_be_restored(page: sync_api.
     page.locator(".wipe[data-view=still]").wait_for()  # its files are gone: back to the still
     expect(page.locator("#start")).to_be_visible()  # it could be painted again
     for count in 1, 2, 3:
-        page.get_by_role("button", name="Undo").click()
+        page.locator(".results").get_by_role("button", name="Undo").click()
         expect(page.locator(".card[data-state=done]")).to_have_count(count)
 
 

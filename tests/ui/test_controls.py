@@ -3,7 +3,7 @@
 import av
 import numpy as np
 import pytest
-from pages import bring, needs_browser, open_keyframe_panel, paint, saved, shot, sync_api, until
+from pages import bring, first, needs_browser, open_keyframe_panel, paint, saved, shot, sync_api, until
 from PIL import Image
 from quick_server import QuickChild
 from servers import h264_clip
@@ -207,3 +207,23 @@ def test_share_is_offered_only_where_the_browser_has_it(page, clip):
     page.get_by_role("radio", name="cel").check()
     paint(page)
     expect(page.get_by_role("button", name="Share")).to_be_visible()
+
+
+def test_a_failed_or_slow_preview_is_marked_as_out_of_date(page, clip, wrong):
+    bring(page, clip)
+    status, held = page.locator(".stage .status"), []
+
+    def hold(route):
+        is_stage = route.request.post_data_json.get("small") and route.request.post_data_json.get("exposure")
+        held.append(route) if is_stage else route.continue_()
+
+    page.route("**/api/stills", hold)
+    page.get_by_label("Brightness", exact=True).fill("0.5")
+    expect(status).to_have_text("Out of date · Stylizing…")
+    expect(page.locator("canvas.after")).to_have_css("opacity", "0.55")
+    shot(page, "stale")
+    first(page, held).fulfill(status=422, json={"error": "refused"})
+    expect(status).to_have_text("Out of date")
+    page.get_by_role("button", name="Undo").click()
+    expect(status).to_have_count(0)
+    wrong[:] = [text for text in wrong if "status of 422" not in text]

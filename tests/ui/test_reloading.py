@@ -83,7 +83,7 @@ def test_a_double_click_saves_or_deletes_one_style_and_deleting_can_be_undone(pa
         page.get_by_role("button", name="Save as style").dblclick(delay=150)
         expect(page.locator(".preset")).to_have_count(count)
     page.get_by_role("button", name="Delete: second").dblclick(delay=150)
-    expect(page.get_by_role("button", name="Undo")).to_be_focused()
+    expect(page.locator(".options").get_by_role("button", name="Undo")).to_be_focused()
     expect(page.locator(".preset > :first-child")).to_have_text(["first"])
     page.keyboard.press("Enter")
     expect(page.locator(".preset > :first-child")).to_have_text(["second", "first"])

@@ -122,7 +122,7 @@ def test_a_stray_image_and_a_removal_are_undone_and_the_comparison_follows(page,
     expect(page.get_by_role("alert")).to_contain_text("wasn't redrawn")
     page.get_by_role("button", name="Compare keyframe 1 with its frame").click()
     bring_back(page, "red", 0.083)
-    expect(page.locator(".history")).to_contain_text("Keyframes replaced: 1")
+    expect(page.locator(".last-change")).to_contain_text("Keyframes replaced: 1")
     red = """(() => {
         const copy = new OffscreenCanvas(1, 1).getContext("2d");
         copy.drawImage(document.querySelector(".wipe canvas"), 0, 0);

@@ -4,6 +4,7 @@ import json
 
 import pytest
 from pages import bring, first, needs_browser, options_sheet, paint, shot, sync_api, until, violations
+from quick_server import QuickChild
 from servers import h264_clip
 from test_editing import jobs
 from test_editing import page as page
@@ -234,6 +235,23 @@ def test_cuts_and_the_filmstrip_wait_for_no_style_tile_and_no_thumbnail_spans_a_
     for mark in page.locator(".mark_cut").all():
         box = mark.bounding_box()
         assert min(abs(edge - box["x"] - box["width"] / 2) for edge in edges) < 1
+
+
+def test_cuts_and_this_shot_are_offered_while_jobs_run_and_wait(visit, clip, tmp_path):
+    page = visit()
+    bring(page, h264_clip(tmp_path / "b.mp4", frames=6))
+    QuickChild.hold.set()
+    try:
+        page.locator("#start").click()
+        page.locator(".card[data-state=running]").wait_for()
+        bring(page, clip)
+        page.locator("#start").click()
+        page.locator(".card[data-state=queued]").wait_for()
+        page.reload()
+        expect(page.locator(".mark_cut")).to_have_count(2)
+        page.get_by_role("radio", name="This shot").check()
+    finally:
+        QuickChild.hold.clear()
 
 
 def test_choosing_a_shot_moves_no_option(page, clip):

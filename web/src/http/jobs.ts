@@ -70,11 +70,17 @@ export function toProgress(progress: ApiProgress): Progress {
   };
 }
 
+/** One per cent of following can take long, so the bar has no value at first, and then shows at least that much. */
+export function toFollowingProgress(found: ApiProgress): Progress {
+  const { fraction, secondsLeft } = toProgress(found);
+  return fraction ? { fraction: Math.max(0.01, fraction), secondsLeft } : { fraction: null };
+}
+
 /** Following precedes the first frame, so its time left isn't that of the job. */
 function toJobProgress(found: ApiProgress): Progress {
-  const progress = toProgress(found);
-  if (found?.name !== "following the objects") return progress;
-  return { ...progress, label: `${t("object_following")} ${percent(progress.fraction ?? 0)}` };
+  if (found?.name !== "following the objects") return toProgress(found);
+  const { fraction } = toFollowingProgress(found);
+  return { fraction, label: `${t("object_following")} ${fraction ? percent(fraction) : "…"}` };
 }
 
 export const toKeyframes = (found?: ApiKeyframes): Keyframes => ({

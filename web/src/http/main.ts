@@ -145,7 +145,8 @@ const http: Backend = {
   command: ({ id }, options) => post("command", { source: id, ...toApi(options) }),
   skyUrl: name => `/scenivid/sky-${name}.webp`,
 
-  submit: ({ id }, options) => post("jobs", { source: id, ...toApi(options) }).then(refreshJobs),
+  submit: ({ id }, options, omitsObjects) =>
+    post(omitsObjects ? "jobs?omits_objects=true" : "jobs", { source: id, ...toApi(options) }).then(refreshJobs),
   control: ({ id }, action) =>
     (action === "remove" ? remove(`jobs/${id}?undo=true`) : post(`jobs/${id}/${action}`)).then(refreshJobs),
   async views({ id }) {

@@ -1,7 +1,7 @@
 /** Selecting and following objects through the HTTP API. */
 import type { Backend } from "../ui/backend.ts";
 import { request, runTask } from "./api.ts";
-import { toProgress } from "./jobs.ts";
+import { toFollowingProgress } from "./jobs.ts";
 
 const send = (path: string, body: object) => request(path, { method: "POST", body: JSON.stringify(body) });
 
@@ -19,7 +19,7 @@ export const objects: Backend["objects"] = {
       { source: id, object, ...trim },
       ({ state, progress, covered, spans = [] }) => {
         isDone = state === "done";
-        onUpdate({ ...toProgress(progress), covered, spans });
+        onUpdate({ ...toFollowingProgress(progress), covered, spans });
       },
       signal,
     );

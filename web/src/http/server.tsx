@@ -5,6 +5,7 @@ import { sleep, useLatest } from "../ui/async.ts";
 import { addSource } from "../ui/clips.ts";
 import { Button, CopyButton } from "../ui/controls.tsx";
 import { Alert } from "../ui/errors.tsx";
+import { history } from "../ui/history.ts";
 import { fileSize, t } from "../ui/i18n.ts";
 import { removed } from "../ui/results.tsx";
 import { backend, clips, failure, imagesOf, jobs, report, settings, sourceIdOf } from "../ui/state.ts";
@@ -116,6 +117,7 @@ function Footer() {
   );
   async function freeSpace() {
     [disk.value, removed.value] = [await post("disk/free", { keep }), []];
+    history.value = { past: [], future: [] }; // its steps may need the deleted files
   }
   return (
     <p class="row quiet">

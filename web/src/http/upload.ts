@@ -45,7 +45,7 @@ export async function upload(file: File, { signal, onProgress, keyframe }: OpenR
       );
     } catch (error) {
       const { status = 0 } = error as Failure;
-      if (signal?.aborted) remove(pathOf(name)).catch(() => {});
+      if (signal?.aborted) await remove(pathOf(name)).catch(() => {}); // before an undo sends the file again
       if (signal?.aborted || status === 507 || (status >= 400 && status < 500)) throw error;
       onProgress?.({ fraction: received / file.size, label: t("connection_lost") });
       await sleep(RETRY_MS);

@@ -3,6 +3,7 @@ import { computed, signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Estimate, Job, Options, Progress } from "./backend.ts";
+import { submitClip } from "./clips.ts";
 import { Button, download, Icon, ProgressLine } from "./controls.tsx";
 import { Alert, jobError } from "./errors.tsx";
 import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
@@ -17,6 +18,7 @@ import {
   backend,
   type Clip,
   clip,
+  clipOf,
   editsShot,
   failure,
   isBusy,
@@ -24,9 +26,8 @@ import {
   jobOf,
   jobs,
   lastChanged,
+  omitsObjects,
   options,
-  optionsOf,
-  report,
   revision,
   selectedClips,
   setOptions,
@@ -66,10 +67,10 @@ function watch(): void {
   picking.value = lastChanged.value = inspected.value = watched.value = null;
 }
 
-/** Clips that are still being opened follow as soon as they are, with the settings of this moment. */
+/** Clips that are still being opened or checked follow as soon as that is done, with the settings of this moment. */
 async function start(wanted: Clip[]): Promise<void> {
   const chosen = wanted.filter(one => !jobOf(one) && !one.pending),
-    shared = settings.value;
+    shared = { ...settings.value }; // a copy, by which this start is told from a later one
   const resumed = wanted
     .flatMap(one => jobOf(one) ?? [])
     .filter(one => one.state === "stopped" || one.state === "failed");
@@ -77,8 +78,10 @@ async function start(wanted: Clip[]): Promise<void> {
   batchKeys.value = wanted.map(({ key }) => key);
   for (const one of chosen) updateClip(one.key, { pending: shared });
   for (const one of chosen.filter(({ source }) => source)) {
-    await backend.submit(one.source!, optionsOf(one, shared)).catch(report);
-    updateClip(one.key, { pending: undefined });
+    const isWanted = () => clipOf(one.key)?.pending === shared,
+      isAccepted = (await one.checking) ?? true;
+    if (isAccepted && isWanted()) await submitClip(one, shared);
+    if (isWanted()) updateClip(one.key, { pending: undefined });
   }
   for (const one of resumed) await backend.control(one, "resume");
 }
@@ -92,7 +95,7 @@ async function cancel(): Promise<void> {
 /** Replaces a failed job by one with the options that an error offers. */
 export async function retryWith(failed: Job, changes: Partial<Options>): Promise<void> {
   const isCurrent = failed.id === job.value?.id;
-  await backend.submit(failed.source, { ...failed.options, ...changes });
+  await backend.submit(failed.source, { ...failed.options, ...changes }, isCurrent && omitsObjects(clip.value!));
   await backend.control(failed, "remove");
   if (isCurrent) (setOptions(changes), watch());
 }

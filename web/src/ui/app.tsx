@@ -10,6 +10,7 @@ import { Alert, noteText } from "./errors.tsx";
 import { ExportDialog } from "./exports.tsx";
 import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
 import { FlickerDialog } from "./flicker.tsx";
+import { recordEdits } from "./history.ts";
 import { language, LANGUAGES, t } from "./i18n.ts";
 import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
@@ -31,6 +32,7 @@ import {
   failure,
   jobs,
   lastChanged,
+  omitsObjects,
   options,
   report,
   shotEntry,
@@ -39,6 +41,7 @@ import {
 import { load, store } from "./storage.ts";
 import { fullscreen, Timeline, Transport } from "./timeline.tsx";
 import { restoreClips } from "./tray.ts";
+import { acceptUndoKeys, UndoButtons } from "./undo.tsx";
 import "./css/base.css";
 import "./css/stage.css";
 import "./css/page.css";
@@ -79,6 +82,8 @@ export async function mount(to: Backend): Promise<void> {
   await connect(to)
     .then(() => Promise.all([restoreClips(), loadPresets()]))
     .catch(report);
+  recordEdits();
+  acceptUndoKeys();
   acceptDrops();
   ignoreSecondClicks();
   watchJobs();
@@ -98,6 +103,7 @@ function App() {
         </h1>
         {clips.value.length === 1 && !cameraOpen.value && <FileList />}
         <nav aria-label={t("more")}>
+          <UndoButtons />
           {jobs.value.length > 0 && (
             <a class="tool" href="#results" aria-label={t("results_n", { n: jobs.value.length })}>
               <Icon name="results" />
@@ -198,6 +204,7 @@ function Messages() {
         {[
           silent && t("camera_silent"),
           source.value?.warning,
+          source.value && omitsObjects(clip.value!) && t("note_no_cels"),
           optionHint(),
           shotEntry.value && !editsShot.value && lastChanged.value! in shotEntry.value && t("shot_overrides"),
           ...notes.value.map(note => noteText(note, options.value)),

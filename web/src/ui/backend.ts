@@ -120,6 +120,8 @@ export type Face = {
   named_by: string[];
   /** A point that stands for its person, if that is known. */
   character: string | null;
+  /** In the cast: all points at which this person was seen, the best first. */
+  points?: string[];
   /** The time of its frame. */
   at: number;
 };
@@ -244,8 +246,11 @@ export interface Backend {
   /** A camera frame, stylized. It closes `image`. */
   live(image: ImageBitmap, options: Options): Promise<ImageBitmap>;
   estimate(source: Source, options: Options): Promise<Estimate>;
-  /** Queues a job. `submit` and `control` call `onJobs` before they resolve. */
-  submit(source: Job["source"], options: Options): Promise<void>;
+  /**
+   * Queues a job. `submit` and `control` call `onJobs` before they resolve.
+   * With `omitsObjects`, the result gets a note that its style can't draw some of the user's objects.
+   */
+  submit(source: Job["source"], options: Options, omitsObjects?: boolean): Promise<void>;
   /** `resume` may start again from the first frame. `restore` undoes the last `remove`. */
   control(job: Job, action: "cancel" | "resume" | "remove" | "restore"): Promise<void>;
   /** A finished job for playback. If the browser can't play the source, the result is shown alone. */
@@ -259,8 +264,6 @@ export interface Backend {
   faces?(source: Source, at: number, options: Options): Promise<Face[]>;
   /** One face of each person, including the one at `point`. Null means that it isn't known yet; asking again continues. */
   cast?(source: Source, options: Options, point: string | null): Promise<Face[] | null>;
-  /** The source is no longer listed. Jobs may still need it. */
-  close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */
   find?(id: string): Promise<Source>;
   /** The seconds of a frame number or a timecode, by the source's own frames, whose rate may vary. */

@@ -8,6 +8,13 @@ export type Character = { point: string; traits: Traits };
 export type Naming = { value: string; point: string; same: string };
 export const OTHER = "other";
 
+/** The place of `X%,Y%@SECONDS` in fractions of the frame, and its time. */
+export function parsePoint(point: string): { x: number; y: number; at: number } {
+  const [place, time] = point.split("@"),
+    [x, y] = place.split(",").map(text => parseFloat(text) / 100);
+  return { x, y, at: Number(time) };
+}
+
 export const parseNamings = (values: string[] | null): Naming[] =>
   (values ?? []).flatMap(value => {
     const [point, same] = value.toLowerCase().split(/[:,]\s*is\s*=\s*/);
@@ -41,6 +48,13 @@ export function formatCharacters(characters: Character[], namings: Naming[] = []
   values.push(...namings.map(({ value }) => value));
   return values.length ? values : null;
 }
+
+/** The values with another point in place of those that `isMoved` accepts. The faces that are named stay. */
+export const movePoints = (values: string[] | null, isMoved: (point: string) => boolean, to: string) =>
+  formatCharacters(
+    parseCharacters(values).map(one => (isMoved(one.point) ? { ...one, point: to } : one)),
+    parseNamings(values).map(one => (isMoved(one.same) ? { ...one, value: `${one.point}:is=${to}` } : one)),
+  );
 
 /** The choices that a style without cels accepts. */
 export const withoutPaints = (values: string[] | null) =>

@@ -1,6 +1,7 @@
 /** Opening files and results, and starting the jobs of files that were still being opened. */
 import { batch } from "@preact/signals";
 import type { Job, Painting, ShotOptions, Source } from "./backend.ts";
+import type { Step } from "./history.ts";
 import { localError, parseTime, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult, watched } from "./playback.ts";
@@ -12,6 +13,7 @@ import {
   type Clip,
   chosenFrames,
   clip,
+  clipOf,
   clips,
   compared,
   currentKey,
@@ -19,6 +21,7 @@ import {
   frame,
   jobOf,
   NEW_TRIP,
+  omitsObjects,
   optionsOf,
   playing,
   presets,
@@ -27,6 +30,7 @@ import {
   revision,
   selectedClips,
   setOptions,
+  type Settings,
   sourceIdOf,
   styleChanges,
   trimKey,
@@ -51,7 +55,6 @@ export const newClip = (title: string, more: Partial<Clip>): Clip => ({
   shots: null,
   ...more,
 });
-const byKey = (key: number) => clips.value.find(one => one.key === key);
 const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModified}`;
 
 export function showClip(next: Clip | undefined): void {
@@ -102,6 +105,9 @@ export const openFile: typeof backend.open = async (file, request) => {
   return backend.open(file, request);
 };
 
+export const submitClip = (one: Clip, shared: Settings) =>
+  backend.submit(one.source!, optionsOf(one, shared), omitsObjects(one, shared)).catch(report);
+
 async function open({ key, file, opening }: Clip): Promise<void> {
   const { signal } = opening!;
   try {
@@ -109,7 +115,7 @@ async function open({ key, file, opening }: Clip): Promise<void> {
     const source = await openFile(file!, { signal, onProgress: progress => updateClip(key, { progress }) });
     signal.throwIfAborted();
     const limit = Math.round((backend.defaultDuration ?? Infinity) * source.rate),
-      { pending } = byKey(key)!,
+      { pending } = clipOf(key)!,
       listed = clips.value.find(one => sourceIdOf(one) === source.id); // after a reload, no clip knows its file
     const opened = listed?.key ?? key;
     batch(() => {
@@ -122,10 +128,10 @@ async function open({ key, file, opening }: Clip): Promise<void> {
         ...(!listed && source.frames > 1.2 * limit && trimTo(0, limit, source)),
       });
       if (listed) clips.value = clips.value.filter(one => one.key !== key);
-      if (key === currentKey.value && !cameraOpen.value) showClip(byKey(opened));
+      if (key === currentKey.value && !cameraOpen.value) showClip(clipOf(opened));
       else if (key === currentKey.value) currentKey.value = opened;
     });
-    if (pending) await backend.submit(source, optionsOf(byKey(opened), pending)).catch(report);
+    if (pending) await submitClip(clipOf(opened)!, pending);
   } catch (error) {
     if (signal.aborted) return;
     updateClip(key, { error: error as Error, progress: undefined });
@@ -142,15 +148,25 @@ export function addSource(source: Source): void {
   select([listed() ?? newClip(source.title, { source })]);
 }
 
-export function removeClip({ key, source, opening }: Clip): void {
-  const index = clips.value.findIndex(one => one.key === key);
-  opening?.abort();
+/** Returns the step that undoes it. */
+export function removeClip(one: Clip): Step {
+  const { key, source } = one,
+    index = clips.value.findIndex(other => other.key === key);
+  one.opening?.abort();
   batch(() => {
-    clips.value = clips.value.filter(one => one.key !== key);
+    clips.value = clips.value.filter(other => other.key !== key);
     if (source) chosenFrames.value = { ...chosenFrames.value, [source.id]: undefined };
     if (key === currentKey.value) showClip(clips.value[index] ?? clips.value.at(-1));
   });
-  if (source) backend.close?.(source.id);
+  return { lists: { ...one, opening: undefined, pending: undefined, checking: undefined }, index };
+}
+
+/** Brings back a removed clip with its edits. If its file has been added again meanwhile, it takes that one's place. */
+export function listAgain(removed: Clip, index: number): void {
+  if (removed.file && !removed.source) return addFiles([removed.file]);
+  const restored = { ...removed, key: ++lastKey };
+  clips.value = clips.value.filter(one => sourceIdOf(one) !== sourceIdOf(removed)).toSpliced(index, 0, restored);
+  showClip(restored);
 }
 
 /** The painting that an entry of the option `painted` stands for. */

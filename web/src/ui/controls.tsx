@@ -23,6 +23,8 @@ const ICONS = {
   camera: "M3 8h4l2-3h6l2 3h4v11H3zM12 10a3 3 0 1 0 0 6 3 3 0 0 0 0-6",
   flip: "M4 12a8 8 0 0 1 14-5l2 2M20 4v5h-5M20 12a8 8 0 0 1-14 5l-2-2M4 20v-5h5",
   reset: "M5 5v5h5M5.5 10a7 7 0 1 1 .5 5.6",
+  redo: "M19 5v5h-5M18.5 10a7 7 0 1 0-.5 5.6",
+  pick: "m6 4 13 8-6 1.5L10 20z",
   download: "M12 4v11m-5-4 5 5 5-5M5 20h14",
   divider: "m9 7-5 5 5 5M15 7l5 5-5 5",
   share: "M12 15V4M8 8l4-4 4 4M5 13v7h14v-7",

@@ -1,32 +1,52 @@
 /** Choosing how faces are drawn: each face in the frame gets a button, and a panel with the cast takes the place of the options. */
-import { batch, computed, signal, useSignal } from "@preact/signals";
+import { batch, useSignal } from "@preact/signals";
 import { useId, useLayoutEffect } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Face, Source } from "./backend.ts";
-import { formatCharacters, OTHER, parseCharacters, parseNamings, type Traits, withoutPaints } from "./characters.ts";
+import { formatCharacters, OTHER, parseNamings, type Traits, withoutPaints } from "./characters.ts";
 import { Button, Choice, Group, Icon, Swatches } from "./controls.tsx";
+import {
+  cast,
+  chosenPoints,
+  editedPoints,
+  faces,
+  findPerson,
+  found,
+  isAmong,
+  isKept,
+  isOutdated,
+  kept,
+  markingHead,
+  nameFace,
+  namings,
+  ownPoints,
+  reset,
+  selected,
+  selectFace,
+  selectPerson,
+  setCast,
+  setFound,
+  setKept,
+  setRecognition,
+  setTraits,
+  traitsOf,
+  unidentified,
+} from "./face-edits.ts";
 import { type Key, t } from "./i18n.ts";
-import { movePlayhead, picking } from "./playback.ts";
+import { picking } from "./playback.ts";
 import { PointLayer } from "./point-layer.tsx";
 import { formatPlace } from "./selections.ts";
 import {
   backend,
-  clip,
-  clips,
   drawsCels,
-  failure,
   frame,
   options,
   previewOptions,
   recognition,
-  report,
   revision,
-  setOptions,
   source,
   stageOptions,
-  styleDefaults,
   timeOf,
-  updateClip,
 } from "./state.ts";
 import { inBackground, Thumbnail } from "./thumbnail.tsx";
 
@@ -43,137 +63,6 @@ const NAMED = {
   glasses: (["none", "clear", "dark"] as const).map(value => [value, `face_glasses_${value}`] as const),
 };
 
-/** Radii by which two searches of a frame may disagree about a face. */
-const SAME_FACE = 0.5;
-
-const found = signal<{ at: number; faces: Face[] } | null>(null);
-/** Null while the frame is being searched. */
-const faces = computed(() =>
-  source.value && found.value?.at === timeOf(frame.value, source.value) ? found.value.faces : null,
-);
-/** One face of each person in the source; null until they are known. */
-const cast = signal<Face[] | null>(null);
-/** A face of the person whom the panel edits; null is everyone. */
-const selected = signal<Face | null>(null);
-/** The point of the last face that was tapped without being known as one of the cast. */
-const unidentified = signal<string | null>(null);
-const characters = computed(() => parseCharacters(clip.value?.character ?? null));
-const kept = computed(() => clip.value?.keep_face ?? []);
-const namings = computed(() => parseNamings(clip.value?.character ?? null));
-/** The points for which a trait is chosen, or whose face is kept. */
-const chosenPoints = computed(() => [...kept.value, ...characters.value.map(({ point }) => point)]);
-export const editedPoints = computed(() => [
-  ...new Set([...chosenPoints.value, ...namings.value.map(({ point }) => point)]),
-]);
-/** The next click on the stage marks the head of the selected person. */
-const markingHead = signal(false);
-selected.subscribe(() => (markingHead.value = false));
-/** The namings that the back end is checking. An empty `same` removes one. */
-const checking = signal<{ point: string; same: string }[]>([]);
-
-const frameOf = ({ at }: Face) => Math.round(at * (source.value?.rate ?? 0));
-const ownPoints = (face: Face) => [...face.chosen_by, ...(face.character ? [face.character] : []), face.point];
-
-function isSameFace(one: Face, other: Face): boolean {
-  const distance = Math.hypot((one.x - other.x) / one.radius_x, (one.y - other.y) / one.radius_y);
-  return frameOf(one) === frameOf(other) && distance < SAME_FACE;
-}
-
-/** The same face, or else one that shares a point with it. Lookalikes in one frame may share their points. */
-function findPerson(among: Face[] | null, face: Face | null): Face | null {
-  if (!face || !among) return null;
-  const isOwn = (point: string) => ownPoints(face).includes(point);
-  return (
-    among.find(one => isSameFace(one, face)) ??
-    among.find(one => isOwn(one.point)) ??
-    among.find(one => ownPoints(one).some(isOwn)) ??
-    null
-  );
-}
-
-/** All points that are known to mean a face's person. */
-const pointsOf = (face: Face | null) =>
-  face
-    ? [face, findPerson(cast.value, face), findPerson(faces.value, face)].flatMap(one => (one ? ownPoints(one) : []))
-    : [""];
-const isAmong = (face: Face | null, points: string[]) => pointsOf(face).some(point => points.includes(point));
-const traitsOf = (face: Face | null): Traits =>
-  Object.assign({}, ...characters.value.filter(({ point }) => isAmong(face, [point])).map(({ traits }) => traits));
-
-/** A face keeps the point at which it was first chosen, so that it isn't tracked again. */
-function setTraits(changes: Traits): void {
-  const points = pointsOf(selected.value),
-    others = characters.value.filter(({ point }) => !points.includes(point));
-  const face = selected.value,
-    own = face?.named_by.length ? face.character : face?.point; // the choice stays with the person if the name is removed
-  const point = points.find(one => chosenPoints.value.includes(one)) ?? own ?? "";
-  setOptions({
-    character: formatCharacters([...others, { point, traits: { ...traitsOf(face), ...changes } }], namings.value),
-  });
-}
-
-/**
- * Says who a face is in its shot. That is stored only once the back end has found both heads, and so it breaks no preview.
- * Meanwhile, the user may choose another face, frame or clip, or close the panel.
- */
-async function nameFace({ point, named_by, at }: Pick<Face, "point" | "named_by" | "at">, same: string): Promise<void> {
-  const added = same ? [`${point}:is=${same}`] : [],
-    isReplaced = (value: string) => named_by.includes(value) || parseNamings([value])[0]?.point === point,
-    rename = (values: string[] | null) => [...(values ?? []).filter(value => !isReplaced(value)), ...added];
-  const request = { point, same },
-    { key } = clip.value!,
-    values = stageOptions.value,
-    face = selected.value;
-  checking.value = [...checking.value.filter(one => one.point !== point), request];
-  failure.value = null;
-  try {
-    const list = await backend.faces!(source.value!, at, { ...values, character: rename(values.character) });
-    if (!checking.value.includes(request)) return;
-    const character = rename(clips.value.find(one => one.key === key)?.character ?? null);
-    batch(() => {
-      updateClip(key, { character: character.length ? character : null });
-      if (selected.value !== face || found.value?.at !== at) return;
-      found.value = { at, faces: list };
-      selected.value = list.find(one => one.named_by.includes(added[0]) || one.point === point) ?? null;
-    });
-  } finally {
-    checking.value = checking.value.filter(one => one !== request);
-  }
-}
-
-function reset(): void {
-  checking.value = [];
-  setOptions({ character: null, keep_face: null });
-}
-
-/** Unlike a character, this holds only within a shot, so `chosen_by` doesn't say it. */
-const keepsFace = (point: string, face: Face) => point === face.point || face.kept_by.includes(point);
-const isKept = (face: Face | null) => face !== null && kept.value.some(point => keepsFace(point, face));
-
-function setKept(face: Face, keep: boolean): void {
-  const next = keep ? [...kept.value, face.point] : kept.value.filter(point => !keepsFace(point, face));
-  setOptions({ keep_face: next.length ? next : null });
-}
-
-/** The stage shows the person's best view, so that the edits can be seen. */
-function selectPerson(person: Face): void {
-  batch(() => ((selected.value = person), movePlayhead(frameOf(person))));
-}
-
-function selectFace(face: Face): void {
-  selected.value = face;
-  if (!findPerson(cast.value, face)) unidentified.value = face.point;
-}
-
-/** Who is who depends on it, so the cast is listed again. */
-function setRecognition(on: boolean): void {
-  batch(() => {
-    cast.value = found.value = selected.value = null;
-    const whenOn = styleDefaults(options.value.style).face_recognition === "on" ? null : "on";
-    setOptions({ face_recognition: on ? whenOn : "off" });
-  });
-}
-
 /** For a head that is turned away, and so has no face to tap. */
 function HeadPicker({ person, at }: { person: Face; at: number }) {
   const cursor = useSignal({ x: 0.5, y: 0.5 });
@@ -181,7 +70,7 @@ function HeadPicker({ person, at }: { person: Face; at: number }) {
     const point = `${formatPlace(cursor.value.x, cursor.value.y)}@${at}`;
     markingHead.value = false;
     document.getElementById("faces-done")!.focus(); // the layer can't keep it
-    nameFace({ point, named_by: [], at }, person.point).catch(report);
+    nameFace(point, person.point);
   }
   return <PointLayer takesFocus cursor={cursor} hint={t("head_keys")} aria-label={t("head_about")} onPress={mark} />;
 }
@@ -190,24 +79,26 @@ export function FacePicker({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of);
   useLatest(
     async obsolete => {
+      const asked = namings.value;
       let list: Face[] = [];
       try {
         list = await backend.faces!(of, at, stageOptions.value);
       } finally {
-        if (!obsolete.aborted) found.value = { at, faces: list };
+        if (!obsolete.aborted) setFound({ at, faces: list, namings: asked });
       }
     },
     [at, editedPoints.value.length > 0, namings.value, recognition.value],
   ); // a reset also removes a point that has made the search fail
   useLatest(
     async obsolete => {
+      const asked = namings.value;
       let people: Face[] | null = null;
       while (!people && !obsolete.aborted)
         await inBackground(obsolete, async () => {
           people = cast.value ?? []; // stays if the request fails, which the search of the frame reports
           people = await backend.cast!(of, stageOptions.value, unidentified.value);
         });
-      if (!obsolete.aborted) cast.value = people;
+      if (!obsolete.aborted) setCast(people, asked);
     },
     [[...editedPoints.value].sort(), kept.value, namings.value, unidentified.value, recognition.value, revision.value],
   );
@@ -331,7 +222,7 @@ function Identity({ face }: { face: Face | null }) {
         </div>
       )
     );
-  const naming = checking.value.find(({ point }) => point === face.point) ?? parseNamings(face.named_by).at(-1),
+  const naming = namings.value.findLast(({ point, value }) => point === face.point || face.named_by.includes(value)),
     same = naming?.same ?? "",
     named = people.find(one => one.point === same) ?? people.find(one => ownPoints(one).includes(same));
   // Somebody else joins the cast, but can't be named after themselves.
@@ -342,7 +233,8 @@ function Identity({ face }: { face: Face | null }) {
       <select
         id={id}
         value={named?.point ?? same}
-        onChange={event => nameFace(face, event.currentTarget.value).catch(report)}
+        disabled={!person && isAmong(face, chosenPoints.value)} // until the cast says whose choices these are
+        onChange={event => nameFace(face, event.currentTarget.value)}
       >
         <option value="">{t("face_auto")}</option>
         {people.map(
@@ -355,7 +247,7 @@ function Identity({ face }: { face: Face | null }) {
 }
 
 function hintKey(face: Face | null): Key {
-  if (!faces.value || checking.value.length) return "faces_searching";
+  if (!faces.value || isOutdated.value) return "faces_searching";
   if (markingHead.value) return "head_about";
   if (face) return "face_keep_about";
   return faces.value.length ? "faces_about" : "faces_none";
@@ -376,7 +268,7 @@ export function FacePanel() {
       </div>
       <Cast />
       {!source.value?.isImage && <Identity face={face} />}
-      <fieldset class="panel" disabled={isKept(face)}>
+      <fieldset class="panel" disabled={isKept(face) || isOutdated.value}>
         {drawsCels(options.value) && (
           <>
             <Colours name="skin" />

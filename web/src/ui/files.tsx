@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { addFiles, removeClip, showClip } from "./clips.ts";
 import { Button, progressText } from "./controls.tsx";
 import { Explanation } from "./errors.tsx";
+import { addStep } from "./history.ts";
 import { fileSize, t, timecode } from "./i18n.ts";
 import { addKeyframes, areKeyframes } from "./round-trip.ts";
 import { type Clip, clips, currentKey, rangeOf, report, updateClip } from "./state.ts";
@@ -62,7 +63,7 @@ export function FileList() {
     [sorted.filter(one => one.error).length],
   );
   function remove(one: Clip) {
-    removeClip(one);
+    addStep(removeClip(one));
     setTimeout(() => document.querySelector<HTMLElement>(".files button, #file")?.focus());
   }
   const item = (one: Clip) => (

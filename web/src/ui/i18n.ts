@@ -23,6 +23,7 @@ export function translator<Texts extends Record<string, string>>(
 
 export const t = translator({ en, de, es, ja, zh });
 export type Key = keyof typeof en;
+export const isKey = (text: string): text is Key => text in en;
 
 /** Built-in styles have translations; others keep their own name and description. A file is named without its folder. */
 export const styleName = (name: string) =>

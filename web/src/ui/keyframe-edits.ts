@@ -1,16 +1,14 @@
-/** Changes to a clip's list of keyframes, each of which can be undone. */
+/** Changes to a clip's list of keyframes. */
 import { batch } from "@preact/signals";
 import type { Painting } from "./backend.ts";
 import { inspected, within } from "./playback.ts";
-import { type Edit, frame, options, rangeOf, source, timeOf, trip, updateTrip } from "./state.ts";
-
-const UNDO_STEPS = 20;
+import { frame, type KeyframeChange, options, rangeOf, source, timeOf, trip, updateTrip } from "./state.ts";
 
 export const frameOf = ({ time }: Pick<Painting, "time">) =>
   time === null ? null : Math.round(time * source.value!.rate);
 
 /** One that fits replaces those of its frame, so a second attempt supersedes the first. */
-export function addPaintings(added: Painting[], kind: Edit["kind"] = "added"): void {
+export function addPaintings(added: Painting[], kind: KeyframeChange["kind"] = "added"): void {
   const before = trip.value.paintings;
   const replaces = (next: Painting, old: Painting) =>
     old.image === next.image || (!next.problem && frameOf(old) === frameOf(next));
@@ -43,30 +41,16 @@ export function findFreeFrame(painting: Painting, from: number, by: number): num
   return within(to, rangeOf(options.value, source.value!)) ? to : from;
 }
 
-export function setPaintings(paintings: Painting[], kind: Edit["kind"], n: number): void {
-  const { paintings: before, past } = trip.value,
-    identify = (list: Painting[]) => String(list.map(({ image, time, problem }) => [image, time, problem]));
-  if (identify(paintings) !== identify(before))
-    apply(paintings, [...past, { paintings: before, kind, n }].slice(-UNDO_STEPS), []);
-}
-
-export function undo(): void {
-  const { paintings, past, future } = trip.value,
-    edit = past.at(-1);
-  if (edit) apply(edit.paintings, past.slice(0, -1), [...future, { ...edit, paintings }]);
-}
-
-export function redo(): void {
-  const { paintings, past, future } = trip.value,
-    edit = future.at(-1);
-  if (edit) apply(edit.paintings, [...past, { ...edit, paintings }], future.slice(0, -1));
+export function setPaintings(paintings: Painting[], kind: KeyframeChange["kind"], n: number): void {
+  const identify = (list: Painting[]) => String(list.map(({ image, time, problem }) => [image, time, problem]));
+  if (identify(paintings) !== identify(trip.value.paintings)) showPaintings(paintings, { kind, n });
 }
 
 /** A comparison on the stage goes on with the keyframe that has come to its frame. Otherwise, it gives way to the new preview. */
-function apply(paintings: Painting[], past: Edit[], future: Edit[]): void {
+export function showPaintings(paintings: Painting[], lastChange?: KeyframeChange): void {
   const arrived = paintings.find(one => frameOf(one) === frame.value && !trip.value.paintings.includes(one));
   batch(() => {
     inspected.value &&= arrived?.image ?? null;
-    updateTrip({ paintings, past, future });
+    updateTrip({ paintings, lastChange });
   });
 }

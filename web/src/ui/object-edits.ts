@@ -1,16 +1,36 @@
 /** The objects of the clip in view, which its options and those of its shots hold, and the changes to them. */
 import { batch, computed, signal } from "@preact/signals";
-import type { ShotOptions } from "./backend.ts";
+import type { Failure, ShotOptions } from "./backend.ts";
 import { entryOf, shotAt } from "./cuts.ts";
 import { frameFrom } from "./i18n.ts";
 import { movePlayhead, picking } from "./playback.ts";
-import { formatObject, formatSelection, type Mark, parseObject, type Selection, type Thing } from "./selections.ts";
+import {
+  centreOf,
+  formatObject,
+  formatSelection,
+  type Mark,
+  parseObject,
+  type Selection,
+  type Thing,
+} from "./selections.ts";
 import { timeForEntry, toShotsOption } from "./shots.tsx";
-import { clip, editsShot, frame, setOptions, shotEntries, shots, source, takesShots, timeOf } from "./state.ts";
+import {
+  clip,
+  editsShot,
+  frame,
+  selectedObject,
+  setOptions,
+  shotEntries,
+  shots,
+  source,
+  takesShots,
+  timeOf,
+} from "./state.ts";
 
 /** `id` is the text of its selection. With `inShot`, it applies only to the shot in which it was selected. */
 export type Listed = Thing & { id: string; inShot: boolean };
-export type Tool = "add" | "subtract" | "box";
+/** "pick" and "box" refine the selection only within it, and elsewhere begin a new object. */
+export type Tool = "pick" | "add" | "subtract" | "box";
 
 /** Fractions of the frame within which a click replaces an earlier one, as the second of a double click does. */
 const SAME_POINT = 0.01;
@@ -25,16 +45,16 @@ export const objects = computed(() =>
     ...shotEntries.value.flatMap(one => list(one.object, true)),
   ].sort(({ selection: one }, { selection: other }) => one.at - other.at || one.marks[0].x - other.marks[0].x),
 );
-const selectedId = signal<string | null>(null);
 /** The object that the panel edits. */
-export const selected = computed(() => objects.value.find(({ id }) => id === selectedId.value));
-/** The object that a click refines: the selected one, while its frame is in view. Elsewhere, a click begins a new one. */
+export const selected = computed(() => objects.value.find(({ id }) => id === selectedObject.value));
+/** The object that a click can refine: the selected one, while its frame is in view. Elsewhere, a click begins a new one. */
 export const refined = computed(() =>
   selected.value && frameOf(selected.value) === frame.value ? selected.value : undefined,
 );
-export const tool = signal<Tool>("add");
-/** The earlier selections of the selected object, the latest last. */
-export const past = signal<Selection[]>([]);
+export const tool = signal<Tool>("pick");
+picking.subscribe(() => (tool.value = "pick"));
+/** What became of the last selection that was sent. */
+export const outcome = signal<{ id: string; matte?: ImageData; error?: Failure } | null>(null);
 
 source.subscribe(() => picking.peek() === "objects" && (picking.value = null));
 
@@ -49,7 +69,7 @@ export function shotOf(one: Thing) {
 
 export function select(one?: Listed): void {
   batch(() => {
-    [selectedId.value, tool.value, past.value] = [one?.id ?? null, "add", []];
+    [selectedObject.value, tool.value] = [one?.id ?? null, "pick"];
     if (one) movePlayhead(frameOf(one));
   });
 }
@@ -95,28 +115,19 @@ function store(old: Listed | undefined, next?: Omit<Listed, "id">): void {
       object: replace(clip.value!.object, ids, entry ? undefined : next),
       ...(takesShots.value && { shots: toShotsOption(replaceInShots(ids, entry, next)) }),
     });
-    selectedId.value = id ?? null;
+    selectedObject.value = id ?? null;
   });
 }
 
 /** Changes the selected object. */
 export const change = (changes: Partial<Listed>) => store(selected.value, { ...selected.value!, ...changes });
 
-/** Changes its selection, which can be undone. The stage returns to its frame, where the change can be seen. */
+/** Changes its selection. The stage returns to its frame, where the change can be seen. */
 export function changeSelection(changes: Partial<Selection>): void {
   const { selection } = selected.value!;
   batch(() => {
-    past.value = [...past.value, selection];
     movePlayhead(frameOf(selected.value!));
     change({ selection: { ...selection, ...changes } });
-  });
-}
-
-export function undo(): void {
-  batch(() => {
-    movePlayhead(frameOf(selected.value!));
-    change({ selection: past.value.at(-1)! });
-    past.value = past.value.slice(0, -1);
   });
 }
 
@@ -124,15 +135,28 @@ export function remove(): void {
   batch(() => (store(selected.value), select()));
 }
 
-/** Refines the selection in view, or begins a new one. A selection has one box at most, and must add something. */
-export function addMark(mark: Mark): void {
-  const isReplaced = (old: Mark) =>
-    old.kind === "box" || mark.kind === "box"
-      ? old.kind === mark.kind
-      : Math.hypot(old.x - mark.x, old.y - mark.y) < SAME_POINT;
-  const marks = [...(refined.value?.selection.marks ?? []).filter(old => !isReplaced(old)), mark];
+/** False until the matte has arrived, so that a click never joins a thing by mistake. */
+function isInSelection(mark: Mark): boolean {
+  const { id, matte } = outcome.value ?? {},
+    { x, y } = centreOf(mark);
+  if (!matte || id !== refined.value?.id) return false;
+  const [column, row] = [x * (matte.width - 1), y * (matte.height - 1)].map(Math.round);
+  return matte.data[4 * (row * matte.width + column) + 3] > 127;
+}
+
+/**
+ * Refines the selection in view if the user has asked for that, or if the mark lies within it. Otherwise, it begins a new one.
+ * A selection has one box at most, and must add something.
+ */
+export function addMark(mark: Mark, isAsked: boolean): void {
+  const isRepeated = (old: Mark) =>
+    old.kind !== "box" && mark.kind !== "box" && Math.hypot(old.x - mark.x, old.y - mark.y) < SAME_POINT;
+  const isReplaced = (old: Mark) => isRepeated(old) || (old.kind === "box" && mark.kind === "box");
+  const before = refined.value?.selection.marks ?? [],
+    refines = refined.value && (isAsked || isInSelection(mark) || before.some(isRepeated));
+  const marks = [...(refines ? before.filter(old => !isReplaced(old)) : []), mark];
   if (marks.every(({ kind }) => kind === "subtract")) return;
-  if (refined.value) return changeSelection({ marks });
+  if (refines) return changeSelection({ marks });
   const selection = { at: timeOf(frame.value, source.value!), marks, extent: "auto" } as const,
     twin = objects.value.find(({ id }) => id === formatSelection(selection));
   if (twin) return select(twin); // a new one would replace its action

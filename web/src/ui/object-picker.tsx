@@ -5,11 +5,13 @@ import { useLatest } from "./async.ts";
 import type { Failure, Source } from "./backend.ts";
 import { draw, Icon } from "./controls.tsx";
 import { t } from "./i18n.ts";
-import { addMark, refined, type Tool, tool } from "./object-edits.ts";
+import { addMark, outcome, refined, type Tool, tool } from "./object-edits.ts";
+import { zoomed } from "./playback.ts";
 import { place, PointLayer } from "./point-layer.tsx";
-import { boxBetween, type Mark, type Point } from "./selections.ts";
+import { boxBetween, type Mark, type Point, portraitOf } from "./selections.ts";
 import { backend, frame, revision, timeOf } from "./state.ts";
 import { waitForStage } from "./thumbnail.tsx";
+import { panTo, shown } from "./wipe.tsx";
 
 /** Milliseconds for which the playhead must rest before its frame is prepared. */
 const REST_MS = 300;
@@ -20,8 +22,6 @@ const OUTLINE_PX = 2,
 export const isLoaded = signal(false);
 /** Why nothing can be selected in this frame, such as that something has to be installed. */
 export const obstacle = signal<Failure | null>(null);
-/** What became of the last selection that was sent. */
-export const outcome = signal<{ id: string; error?: Failure } | null>(null);
 /** The first corner of an unfinished box. */
 export const corner = signal<Point | null>(null);
 
@@ -32,6 +32,12 @@ async function prepare(of: Source, at: number): Promise<void> {
   } catch (error) {
     obstacle.value = error as Failure;
   }
+}
+
+function readPixels(image: ImageBitmap): ImageData {
+  const canvas = document.createElement("canvas");
+  draw(canvas, image);
+  return canvas.getContext("2d")!.getImageData(0, 0, image.width, image.height);
 }
 
 /** Outlines a matte, and darkens the rest. The thing itself stays clear, so that its action can be judged. */
@@ -56,14 +62,15 @@ function Matte({ of, id }: { of: Source; id: string }) {
       try {
         const matte = await backend.objects!.matte(of, id);
         if (canvas.current) drawMatte(canvas.current, matte);
+        if (!signal.aborted) outcome.value = { id, matte: readPixels(matte) };
         matte.close();
-        if (!signal.aborted) outcome.value = { id };
+        isLoaded.value = true;
       } catch (error) {
         if (canvas.current) canvas.current.width = 0;
         if (!signal.aborted) outcome.value = { id, error: error as Failure };
       }
     },
-    [id, revision.value],
+    [id, revision.value, zoomed.value && shown.value?.width], // the outline is as thin at any size
   );
   useLayoutEffect(() => () => void (outcome.value = null), []);
   return <canvas class="matte" ref={canvas} aria-hidden="true" />;
@@ -93,16 +100,18 @@ export function ObjectPicker({ of }: { of: Source }) {
   );
   useLayoutEffect(() => () => void (corner.value = null), [at, tool.value]);
   useLayoutEffect(() => () => void (obstacle.value = null), []);
+  useLayoutEffect(() => void (zoomed.value && current && panTo(portraitOf(current.selection))), [zoomed.value]);
 
   function finishBox() {
-    const box = boxBetween(corner.value!, cursor.value);
-    [corner.value, tool.value] = [null, "add"];
-    if (box) addMark(box);
+    const box = boxBetween(corner.value!, cursor.value),
+      isAsked = tool.value === "add";
+    [corner.value, tool.value] = [null, isAsked ? "add" : "pick"];
+    if (box) addMark(box, isAsked);
   }
   function use(kind: Tool) {
     if (corner.value) finishBox();
     else if (kind === "box") corner.value = cursor.value;
-    else addMark({ kind, ...cursor.value });
+    else addMark({ kind: kind === "pick" ? "add" : kind, ...cursor.value }, kind !== "pick");
   }
   const unfinished = corner.value && boxBetween(corner.value, cursor.value);
   return (
@@ -115,7 +124,7 @@ export function ObjectPicker({ of }: { of: Source }) {
       aria-label={t("object_picker")}
       aria-busy={Boolean(current) && outcome.value?.id !== current!.id}
       onPress={() => use(tool.value)}
-      onDragFrom={start => (corner.value ??= start)}
+      onDragFrom={zoomed.value && tool.value !== "box" ? undefined : start => (corner.value ??= start)}
       onPointerCancel={() => (corner.value = null)}
     >
       {current && <Matte of={of} id={current.id} />}

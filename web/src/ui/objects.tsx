@@ -11,32 +11,22 @@ import {
   frameOf,
   type Listed,
   objects,
-  past,
+  outcome,
   refined,
   remove,
   select,
   selected,
   shotOf,
   tool,
-  undo,
 } from "./object-edits.ts";
-import { corner, isLoaded, obstacle, outcome } from "./object-picker.tsx";
+import { corner, isLoaded, obstacle } from "./object-picker.tsx";
 import { cancelFollowing, followAgain, foundFrames, isFollowed, progress, trackingOf } from "./object-tracking.tsx";
 import { movePlayhead, picking } from "./playback.ts";
-import { ACTIONS, EXTENTS, needsCels } from "./selections.ts";
+import { ACTIONS, EXTENTS, needsCels, portraitOf } from "./selections.ts";
 import { drawsCels, options, takesShots } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
 const PAINTS = ["#ffffff", "#26222b", "#c0392b", "#f2c23e", "#4c9a58", "#3f7cc9", "#e58bb0"];
-/** The radius of a tile's picture around a click, as a fraction of the frame's height. */
-const TILE_RADIUS = 0.08;
-
-/** The part of its frame in which an object was selected. */
-function portraitOf({ selection: { at, marks } }: Listed) {
-  const mark = marks.find(({ kind }) => kind !== "subtract")!;
-  if (mark.kind !== "box") return { at, x: mark.x, y: mark.y, radius_y: TILE_RADIUS };
-  return { at, x: mark.x + mark.width / 2, y: mark.y + mark.height / 2, radius_y: mark.height / 3 };
-}
 
 /** Whether the style that applies to an object draws cels. */
 const hasCels = (one?: Listed) => drawsCels({ ...options.value, ...entryWith(one) });
@@ -52,7 +42,7 @@ function Tiles() {
       </Choice>
       {objects.value.map((one, index) => (
         <Choice class="tile" name="object" checked={one === selected.value} onChange={() => select(one)}>
-          <Thumbnail face={portraitOf(one)} />
+          <Thumbnail face={portraitOf(one.selection)} />
           <span class="hidden">{t("object_n", { n: index + 1 })}</span>
           <span>{t(`object_${one.action}`)}</span>
         </Choice>
@@ -64,13 +54,12 @@ function Tiles() {
 function Tools() {
   return (
     <Group label={t("object_tool")}>
-      {(["add", "subtract", "box"] as const).map(name => (
+      {(["pick", "add", "subtract", "box"] as const).map(name => (
         <Choice name="tool" checked={name === tool.value} onChange={() => (tool.value = name)}>
           <Icon name={name} />
           {t(`object_${name}`)}
         </Choice>
       ))}
-      <Button icon="reset" label={t("undo")} disabled={!selected.value || !past.value.length} onClick={undo} />
     </Group>
   );
 }
@@ -79,13 +68,6 @@ function Tools() {
 function Choices({ one }: { one?: Listed }) {
   return (
     <fieldset class="panel" disabled={!one}>
-      <Group label={t("object_extent")}>
-        {EXTENTS.map(extent => (
-          <Choice name="extent" checked={extent === one?.selection.extent} onChange={() => changeSelection({ extent })}>
-            {t(`object_${extent}`)}
-          </Choice>
-        ))}
-      </Group>
       <Group label={t("object_action")}>
         {ACTIONS.map(action => (
           <Choice
@@ -109,6 +91,13 @@ function Choices({ one }: { one?: Listed }) {
           />
         </Group>
       </fieldset>
+      <Group label={t("object_extent")}>
+        {EXTENTS.map(extent => (
+          <Choice name="extent" checked={extent === one?.selection.extent} onChange={() => changeSelection({ extent })}>
+            {t(`object_${extent}`)}
+          </Choice>
+        ))}
+      </Group>
       {takesShots.value && (
         <fieldset disabled={one && !shotOf(one)}>
           <Group label={t("object_scope")}>
@@ -131,7 +120,8 @@ function hintKey(): Key {
   if (tool.value === "box") return "object_box_about";
   if (selected.value && needsCels(selected.value.action) && !hasCels(selected.value)) return "object_no_cels";
   if (!refined.value) return selected.value ? "object_elsewhere" : "objects_about";
-  return outcome.value?.id === refined.value.id ? `object_${refined.value.action}_about` : "object_selecting";
+  if (outcome.value?.id !== refined.value.id) return "object_selecting";
+  return tool.value === "add" ? "object_add_about" : `object_${refined.value.action}_about`;
 }
 
 function Following({ of }: { of: Source }) {
@@ -196,12 +186,12 @@ export function ObjectPanel({ of }: { of: Source }) {
       <div class="controls">
         <Tools />
         <Choices one={one} />
-        {!of.isImage && (
-          <div class="row last">
-            <Following of={of} />
-          </div>
-        )}
       </div>
+      {!of.isImage && (
+        <div class="row last">
+          <Following of={of} />
+        </div>
+      )}
     </section>
   );
 }

@@ -7,7 +7,9 @@ import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
 import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
-import { editedPoints, FacePanel } from "./faces.tsx";
+import { editedPoints } from "./face-edits.ts";
+import { FacePanel } from "./faces.tsx";
+import { withoutUndo } from "./history.ts";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { objects } from "./object-edits.ts";
@@ -276,7 +278,7 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
       found.value = !id
         ? undefined
         : await backend.find?.(id).catch(({ status }: Failure) => {
-            if (status === 404 && !signal.aborted) setLook({ [name]: null }); // the server deletes unused uploads after a day
+            if (status === 404 && !signal.aborted) withoutUndo(() => setLook({ [name]: null })); // the server deletes unused uploads after a day
             return undefined;
           });
     },

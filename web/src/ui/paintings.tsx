@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Painting, Source } from "./backend.ts";
 import { Button, FileButton, Icon, ProgressLine } from "./controls.tsx";
 import { t, timecode } from "./i18n.ts";
-import { addPaintings, findFreeFrame, frameOf, movePainting, redo, removePaintings, undo } from "./keyframe-edits.ts";
+import { addPaintings, findFreeFrame, frameOf, movePainting, removePaintings } from "./keyframe-edits.ts";
 import { CARD_TYPE, isMovable } from "./keyframe-marks.tsx";
 import { inspect, inspected } from "./playback.ts";
 import { addKeyframes, isInRange, type Step, tasks, uploading } from "./round-trip.ts";
@@ -44,7 +44,7 @@ export function PaintingsStep({ of }: { of: Source }) {
           ))}
         </ul>
       )}
-      <History />
+      <LastChange />
       <FileButton id="keyframe-file" class="drop link" accept="image/*" multiple onFiles={addKeyframes}>
         <Icon name="add" />
         <span class="wide">{t("keyframe_drop")}</span>
@@ -55,34 +55,12 @@ export function PaintingsStep({ of }: { of: Source }) {
 }
 
 /** Says what the last change did, so that a replaced keyframe doesn't go unnoticed. */
-function History() {
-  const { past, future } = trip.value,
-    last = future.length ? undefined : past.at(-1);
-  useLayoutEffect(() => {
-    function onKey(event: KeyboardEvent) {
-      if (
-        !(event.ctrlKey || event.metaKey) ||
-        event.key.toLowerCase() !== "z" ||
-        (event.target as Element).matches("textarea, input:not([type])")
-      )
-        return;
-      event.preventDefault();
-      (event.shiftKey ? redo : undo)();
-    }
-    addEventListener("keydown", onKey);
-    return () => removeEventListener("keydown", onKey);
-  }, []);
-  if (!past.length && !future.length) return null;
+function LastChange() {
+  const last = trip.value.lastChange;
   return (
-    <div class="history" data-kind={last?.kind}>
-      <span role="status">{last && t(`keyframes_${last.kind}`, { n: last.n })}</span>
-      <Button class="link" aria-disabled={!past.length} onClick={undo}>
-        {t("undo")}
-      </Button>
-      <Button class="link" aria-disabled={!future.length} onClick={redo}>
-        {t("redo")}
-      </Button>
-    </div>
+    <p class="last-change" role="status" data-kind={last?.kind}>
+      {last && t(`keyframes_${last.kind}`, { n: last.n })}
+    </p>
   );
 }
 

@@ -68,7 +68,6 @@ subject.subscribe(() => batch(() => (stop(), (watched.value = null))));
 
 export function startPicking(kind: typeof picking.value): void {
   stop();
-  zoomed.value = false;
   picking.value = kind;
 }
 

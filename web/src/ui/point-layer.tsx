@@ -3,7 +3,9 @@ import type { Signal } from "@preact/signals";
 import type { ComponentProps } from "preact";
 import { useId, useRef } from "preact/hooks";
 import { focus } from "./controls.tsx";
+import { zoomed } from "./playback.ts";
 import type { Point } from "./selections.ts";
+import { pan, panTo } from "./wipe.tsx";
 
 /** Pixels that a pointer must move for a click to become a drag. A finger always moves a little. */
 const DRAG_PX = 12;
@@ -30,6 +32,7 @@ type Props = Pick<ComponentProps<"div">, "id" | "aria-label" | "aria-busy" | "on
   shortcuts?: Record<string, () => void>;
   /** The place at `cursor` was chosen, or a drag has ended there. */
   onPress(): void;
+  /** Without it, a drag at 100 % moves the picture. */
   onDragFrom?(start: Point): void;
 };
 
@@ -45,6 +48,7 @@ export function PointLayer({
   ...rest
 }: Props) {
   const pressed = useRef<PointerEvent | null>(null),
+    panned = useRef<PointerEvent | null>(null),
     hintId = useId();
 
   function onPointer(event: PointerEvent & { currentTarget: HTMLElement }) {
@@ -56,10 +60,16 @@ export function PointLayer({
       y: clamp((one.clientY - top) / height),
     });
     cursor.value = locate(event);
-    if (event.type === "pointerdown" && !event.button) layer.setPointerCapture((pressed.current = event).pointerId);
+    if (event.type === "pointerdown" && !event.button) {
+      [pressed.current, panned.current] = [event, null];
+      layer.setPointerCapture(event.pointerId);
+    }
     if (!layer.hasPointerCapture(event.pointerId)) return;
-    const start = pressed.current!;
-    if (Math.hypot(event.clientX - start.clientX, event.clientY - start.clientY) > DRAG_PX) onDragFrom?.(locate(start));
+    const start = panned.current ?? pressed.current!,
+      moved = [event.clientX - start.clientX, event.clientY - start.clientY],
+      isDrag = panned.current || Math.hypot(...moved) > DRAG_PX;
+    if (isDrag && zoomed.value && !onDragFrom) return (pan(moved), void (panned.current = event));
+    if (isDrag) onDragFrom?.(locate(start));
     if (event.type === "pointerup") onPress();
   }
   function onKeyDown(event: KeyboardEvent) {
@@ -71,6 +81,7 @@ export function PointLayer({
       { x, y } = cursor.value;
     if (arrow) cursor.value = { x: clamp(x + step * arrow.x), y: clamp(y + step * arrow.y) };
     else if (!event.repeat) action!();
+    if (arrow && zoomed.value) panTo(cursor.value);
   }
 
   return (

@@ -1,5 +1,5 @@
 /** All jobs, below the editor, and the notice about a result that plays with other options than the chosen ones. */
-import { batch, signal, useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import { progressOf, retryWith, SaveAll } from "./actions.tsx";
 import type { Failure, Job } from "./backend.ts";
 import { adoptOptions, watchJob } from "./clips.ts";
@@ -8,22 +8,10 @@ import { Alert, jobError, noteText } from "./errors.tsx";
 import { canExport, exporting } from "./exports.tsx";
 import { canMeasure, showFlicker } from "./flicker.tsx";
 import { clock, fileSize, styleName, t } from "./i18n.ts";
+import { JobEdits } from "./job-edits.tsx";
 import { markSaved } from "./notify.tsx";
 import { playedJob, playResult, stop, view, watched } from "./playback.ts";
-import {
-  backend,
-  clip,
-  type Clip,
-  isBusy,
-  job,
-  jobs,
-  options,
-  sameOptions,
-  setOptions,
-  type Settings,
-  settings,
-  updateClip,
-} from "./state.ts";
+import { backend, isBusy, job, jobs, options, sameOptions } from "./state.ts";
 
 /** The deleted jobs that can be restored, the latest last. */
 export const removed = signal<Job[]>([]);
@@ -35,36 +23,13 @@ async function remove(one: Job): Promise<void> {
 }
 
 export function WatchedResult() {
-  const replaced = useSignal<{ by: Job; clip: Clip; settings: Settings } | null>(null),
-    played = playedJob.value,
-    before = replaced.value;
-  function adopt() {
-    replaced.value = { by: played!, clip: clip.value!, settings: settings.value };
-    adoptOptions(played!);
-    playResult();
-  }
-  function undo() {
-    const { key, start, duration, mask, keep_face, character, object, shots, trip, painted, opened } = before!.clip;
-    batch(() => {
-      setOptions(before!.settings);
-      updateClip(key, { start, duration, mask, keep_face, character, object, shots, trip, painted, opened });
-      replaced.value = null;
-    });
-  }
-  if (view.value === "result" && played !== job.value && !sameOptions(played!.options, options.value))
-    return (
-      <p class="notice watched" role="status" data-single-click>
-        <span>{t("watching", { title: titleOf(played!) })}</span>
-        <Button onClick={adopt}>{t("adopt_options")}</Button>
-        <Button icon="close" label={t("back_to_preview")} onClick={() => (stop(), (watched.value = null))} />
-      </p>
-    );
-  if (!before || before.by.id !== job.value?.id) return null;
+  const played = playedJob.value;
+  if (view.value !== "result" || played === job.value || sameOptions(played!.options, options.value)) return null;
   return (
     <p class="notice watched" role="status" data-single-click>
-      <span>{t("adopted_options", { title: titleOf(before.by) })}</span>
-      <Button onClick={undo}>{t("undo")}</Button>
-      <Button icon="close" label={t("dismiss")} onClick={() => (replaced.value = null)} />
+      <span>{t("watching", { title: titleOf(played!) })}</span>
+      <Button onClick={() => (adoptOptions(played!), playResult())}>{t("adopt_options")}</Button>
+      <Button icon="close" label={t("back_to_preview")} onClick={() => (stop(), (watched.value = null))} />
     </p>
   );
 }
@@ -127,7 +92,7 @@ function Card({ job }: { job: Job }) {
       part: clock(result.keyframeSeconds ?? 0),
     });
   const facts = result
-    ? [fileSize(result.bytes), took, ...(result.notes ?? []).map(note => noteText(note, job.options))]
+    ? [fileSize(result.bytes), took, ...new Set(result.notes?.map(note => noteText(note, job.options)))]
     : [
         state === "stopped" &&
           (progress?.fraction ? t("cancelled_at", { n: Math.round(100 * progress.fraction) }) : t("cancelled")),
@@ -152,6 +117,7 @@ function Card({ job }: { job: Job }) {
             {[styleName(job.options.style), keyframes, shots, ...facts].filter(Boolean).join(" · ")}
           </span>
         </p>
+        <JobEdits job={job} />
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
         <Alert error={error.value ?? jobError(job)} onOffer={changes => attempt(() => retryWith(job, changes))} />
         <div class="row">

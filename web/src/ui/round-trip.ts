@@ -6,6 +6,7 @@ import { batch, computed, signal } from "@preact/signals";
 import { sleep, useLatest } from "./async.ts";
 import type { Failure, Progress, Source } from "./backend.ts";
 import { openFile } from "./clips.ts";
+import { withoutUndo } from "./history.ts";
 import { clock, type Key, localError, t } from "./i18n.ts";
 import { addPaintings, frameOf } from "./keyframe-edits.ts";
 import { inspected, stop, togglePlayback } from "./playback.ts";
@@ -194,13 +195,11 @@ const realign: Work = async (target, signal, onProgress) => {
   const found = signal.aborted
     ? []
     : await backend.keyframes!.locate(target.source!, target, unaligned.value, {}, signal, onProgress);
-  if (!signal.aborted)
-    updateTrip({
-      paintings: trip.value.paintings.map(one => ({
-        ...one,
-        aligned: one.aligned ?? found.find(({ image }) => image === one.image)?.aligned,
-      })),
-    });
+  const paintings = trip.value.paintings.map(one => ({
+    ...one,
+    aligned: one.aligned ?? found.find(({ image }) => image === one.image)?.aligned,
+  }));
+  if (!signal.aborted) withoutUndo(() => updateTrip({ paintings }));
 };
 
 /** Shows the clip in motion as soon as the seconds in view are done. */
@@ -208,7 +207,7 @@ const propagate: Work = async (target, signal, onProgress) => {
   const { key } = target,
     of = target.source!,
     next = { images: wanted.value, propagation: trip.value.propagation, trim: trimKey(target) };
-  if (!next.images.length) return updateClip(key, { painted: undefined });
+  if (!next.images.length) return withoutUndo(() => updateClip(key, { painted: undefined }));
   const request = optionsOf({ ...target, painted: { ...next, active: true } });
   let started = false;
   await backend.keyframes!.propagate(
@@ -222,7 +221,8 @@ const propagate: Work = async (target, signal, onProgress) => {
       const before = clip.value!.painted,
         sameKind = before && Boolean(before.keyframes?.transparent) === Boolean(keyframes.transparent);
       const result = done ? { keyframes, notes } : { keyframes: { ...keyframes, next: null }, partial: true }; // advice about a part would mislead
-      updateClip(key, { painted: { ...next, ...result, active: sameKind ? before.active : !keyframes.transparent } });
+      const active = sameKind ? before.active : !keyframes.transparent;
+      withoutUndo(() => updateClip(key, { painted: { ...next, ...result, active } }));
       revision.value++;
       if (!started && !inspected.value) (stop(), togglePlayback());
       started = true;

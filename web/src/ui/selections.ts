@@ -4,6 +4,8 @@ export const ACTIONS = ["keep", "draw", "colour", "only"] as const;
 export const EXTENTS = ["auto", "part", "whole"] as const;
 /** Fractions of the frame that each side of a box must have. */
 const SMALLEST_BOX = 0.005;
+/** The radius of the picture around a click, as a fraction of the frame's height. */
+const CLICK_RADIUS = 0.08;
 
 /** In fractions of the frame. */
 export type Point = { x: number; y: number };
@@ -18,6 +20,16 @@ export function boxBetween(one: Point, other: Point): Mark | null {
     height = Math.abs(one.y - other.y);
   if (Math.min(width, height) < SMALLEST_BOX) return null;
   return { kind: "box", x: Math.min(one.x, other.x), y: Math.min(one.y, other.y), width, height };
+}
+
+export const centreOf = (mark: Mark): Point =>
+  mark.kind === "box" ? { x: mark.x + mark.width / 2, y: mark.y + mark.height / 2 } : mark;
+
+/** The part of its frame in which a selection was made. */
+export function portraitOf({ at, marks }: Selection) {
+  const mark = marks.find(({ kind }) => kind !== "subtract")!,
+    { x, y } = centreOf(mark);
+  return { at, x, y, radius_y: mark.kind === "box" ? mark.height / 3 : CLICK_RADIUS };
 }
 
 function parseMark(text: string): Mark {

@@ -55,7 +55,8 @@ export function CutSearch({ of }: { of: Source }) {
     editsShot.value || edited.length || picking.value
       ? (neededBy(chosenFrame.value ?? frame.value) ?? neededBy(frame.value))
       : undefined;
-  const isIdle = !jobs.value.some(isBusy) && !motion.value;
+  // A job in the page itself would be slowed down.
+  const isIdle = !motion.value && (backend.persistent || !jobs.value.some(isBusy));
   // The first cuts don't wait for the first picture, so that the switch moves no control once the user has begun.
   const isShown = shown.value?.of === of.id,
     limitS = isShown ? SEARCH_LIMIT_S : CHUNK_S;

@@ -7,7 +7,7 @@ import { Viewfinder } from "./camera.tsx";
 import { Button, draw, progressText } from "./controls.tsx";
 import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
-import { refined } from "./object-edits.ts";
+import { outcome } from "./object-edits.ts";
 import { ObjectPicker } from "./object-picker.tsx";
 import { withKnownObjects } from "./object-tracking.tsx";
 import { inspected, motion, picking, playedJob, stop, view, within, zoomed } from "./playback.ts";
@@ -34,7 +34,7 @@ import {
   timeOf,
   trip,
 } from "./state.ts";
-import { rendering, reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
+import { rendering, reveal, revealed, show, showBothSides, shown, Wipe, zoomStyle } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
 const SETTLE_MS = 120;
@@ -55,7 +55,7 @@ export function Stage() {
   const now = view.value,
     current = source.value;
   const aligned = trip.value.paintings.find(({ image }) => image === inspected.value)?.aligned;
-  const picker = current && !playing.value && !zoomed.value && picking.value;
+  const picker = current && !playing.value && picking.value;
   const labels =
     now === "motion"
       ? [<TrackSwitch />, t("after")]
@@ -63,7 +63,7 @@ export function Stage() {
         ? [compared.value.name, styleLabel(previewOptions.value)]
         : [t("before"), t(now === "keyframe" ? "keyframe" : "after")];
   return (
-    <div class="stage">
+    <div class="stage" data-zoomed={zoomed.value} style={zoomed.value ? zoomStyle() : undefined}>
       {now === "result" && <Player key={playedJob.value!.id} job={playedJob.value!} source={current!} />}
       <Wipe labels={labels} />
       {(now === "opening" || (now === "still" && shown.value?.of !== current!.id)) && (
@@ -144,7 +144,9 @@ function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of),
     right = withKnownObjects(stageOptions.value),
     left = compared.value && { ...DEFAULTS, ...compared.value.options, face_recognition: inheritedRecognition.value };
+  const wanted = JSON.stringify([of.id, at, left, right, revision.value]);
   const leadIn = useSignal(1),
+    drawn = useSignal(""),
     error = useRef<unknown>(null);
   useLatest(
     async signal => {
@@ -155,7 +157,7 @@ function Still({ source: of }: { source: Source }) {
         if (view.value === "still" && source.value === of && hasPreview(clip.value!)) {
           show("still", after.image, before.image);
           if (!revealed.has(of.id)) reveal(of);
-          notes.value = after.notes ?? [];
+          [notes.value, drawn.value] = [after.notes ?? [], wanted];
         }
         for (const { image } of [after, before]) image.close();
         if (size !== "draft") leadIn.value = Math.min(after.leadIn ?? 1, before.leadIn ?? 1);
@@ -174,17 +176,24 @@ function Still({ source: of }: { source: Source }) {
       while (leadIn.value < 1 && !signal.aborted)
         await (isBusy(job.value) || motion.value ? sleep(PAUSE_MS, signal) : render(size, true));
     },
-    [of.id, at, left, right, zoomed.value, revision.value],
+    [wanted, zoomed.value],
   );
   useLayoutEffect(() => () => void (notes.value = []), []);
   if (motion.value) return null;
+  if (drawn.value !== wanted && shown.value?.of === of.id)
+    return (
+      <p class="badge status slow stale">
+        {t("preview_stale")}
+        {rendering.value > 0 && ` · ${t("stylizing")}`}
+      </p>
+    );
   if (leadIn.value < 1)
     return (
       <p class="badge status" role="status">
         {t("provisional")} · {percent(leadIn.value)}
       </p>
     );
-  if (right.object?.length !== stageOptions.value.object?.length && !refined.value)
+  if (right.object?.length !== stageOptions.value.object?.length && !outcome.value?.error)
     return <p class="badge status">{t("objects_missing")}</p>;
   return rendering.value ? <p class="badge status slow">{t("stylizing")}</p> : null;
 }

@@ -23,7 +23,7 @@ import { loadForTab, renameKeys, storeForTab } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
-const CLIP_OPTIONS = {
+export const CLIP_OPTIONS = {
   start: null,
   duration: null,
   mask: null,
@@ -61,8 +61,8 @@ const AMOUNTS = ["strength", "consistency", "inference_size"] as const;
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
 
-/** A change to `n` keyframes. `paintings` is the list that undoing it, or else redoing it, brings back. */
-export type Edit = { paintings: Painting[]; kind: "added" | "replaced" | "removed" | "moved"; n: number };
+/** A change to `n` keyframes. */
+export type KeyframeChange = { kind: "added" | "replaced" | "removed" | "moved"; n: number };
 
 /** A clip's round trip through an image editor. Images are ids of sources. */
 export interface RoundTrip {
@@ -78,9 +78,7 @@ export interface RoundTrip {
   /** Images that have yet to be located. */
   incoming: string[];
   paintings: Painting[];
-  /** What can be undone and redone, the next one last. */
-  past: Edit[];
-  future: Edit[];
+  lastChange?: KeyframeChange;
   propagation: Options["propagation"];
 }
 export const NEW_TRIP: RoundTrip = {
@@ -89,20 +87,15 @@ export const NEW_TRIP: RoundTrip = {
   savedTimes: [],
   incoming: [],
   paintings: [],
-  past: [],
-  future: [],
   propagation: null,
 };
-export function imagesOf(of = NEW_TRIP): string[] {
-  const paintings = [of, ...of.past, ...of.future].flatMap(one => one.paintings);
-  return [
-    ...new Set([
-      ...(of.sheets?.list ?? []),
-      ...of.incoming,
-      ...paintings.flatMap(({ image, aligned = image }) => [image, aligned]),
-    ]),
-  ];
-}
+export const imagesOf = ({ sheets, incoming, paintings } = NEW_TRIP): string[] => [
+  ...new Set([
+    ...(sheets?.list ?? []),
+    ...incoming,
+    ...paintings.flatMap(({ image, aligned = image }) => [image, aligned]),
+  ]),
+];
 
 /** Keyframes that have been propagated, so that previews can show them. */
 export interface Propagated {
@@ -132,6 +125,8 @@ export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   opening?: AbortController;
   /** A job with these settings starts as soon as the file is open. */
   pending?: Settings;
+  /** The back end is checking who a face was said to be. It gives false if that was refused. */
+  checking?: Promise<boolean>;
   /** The playhead, while another clip is shown. */
   frame?: number;
   trip?: RoundTrip;
@@ -150,6 +145,8 @@ export const cameraOpen = signal(false);
 export const frame = signal(0);
 /** By source: a frame of the shot that the user has chosen to change alone. Playback doesn't move it. */
 export const chosenFrames = signal<Record<string, number | undefined>>({});
+/** The id of the object that the panel edits. */
+export const selectedObject = signal<string | null>(null);
 export const playing = signal(false);
 /** The preset that is shown on the left side in place of the source. */
 export const compared = signal<Preset | null>(null);
@@ -292,18 +289,28 @@ function facesOf(one: Clip | undefined, values: Options): Pick<Options, "charact
   return { character: drawsCels(values) ? character : withoutPaints(character), keep_face };
 }
 
+const isCelObject = (value: string) => needsCels(parseObject(value).action);
+
 /** The objects whose actions these options can draw. */
 function drawableObjects(objects: string[] | null | undefined, values: Options): string[] | null {
-  const drawable = objects?.filter(value => drawsCels(values) || !needsCels(parseObject(value).action));
+  const drawable = objects?.filter(value => drawsCels(values) || !isCelObject(value));
   return drawable?.length ? drawable : null;
 }
 
-/** An entry with the faces and objects that its shot can draw. */
+/** Whether the style of a clip, or that of one of its shots, can't draw the action of an object. */
+export function omitsObjects(one: Clip, shared = settings.value): boolean {
+  const video = optionsOf(one, shared);
+  return [{} as ShotOptions, ...((video.shots && one.shots) ?? [])].some(
+    entry => !drawsCels({ ...video, ...entry }) && [...(one.object ?? []), ...(entry.object ?? [])].some(isCelObject),
+  );
+}
+
+/** An entry with the faces and objects that its shot can draw, including the objects that the rest of the video can't. */
 function asDrawn(entry: ShotOptions, one: Clip, video: Options): ShotOptions {
-  const own = withShotFaces(entry, one, video);
-  if (!entry.object?.length) return own;
+  const own = withShotFaces(entry, one, video),
+    omitted = one.object?.filter(value => !video.object?.includes(value)) ?? [];
   const { object, ...rest } = own,
-    drawable = drawableObjects(object, { ...video, ...entry });
+    drawable = drawableObjects([...new Set([...omitted, ...(object ?? [])])], { ...video, ...entry });
   return drawable ? { ...own, object: drawable } : rest;
 }
 
@@ -365,7 +372,8 @@ export function updateClip(key: number | null, changes: Partial<Clip>): void {
   clips.value = clips.value.map(one => (one.key === key ? { ...one, ...changes } : one));
 }
 
-export const tripOf = (key: number) => clips.value.find(one => one.key === key)?.trip ?? NEW_TRIP;
+export const clipOf = (key: number) => clips.value.find(one => one.key === key);
+export const tripOf = (key: number) => clipOf(key)?.trip ?? NEW_TRIP;
 
 export function updateTrip(changes: Partial<RoundTrip>, { key } = clip.value!): void {
   updateClip(key, { trip: { ...tripOf(key), ...changes } });

@@ -41,7 +41,7 @@ export function inBackground(
     .catch(() => {}));
 }
 
-type Portrait = Pick<Face, "x" | "y" | "radius_y" | "at">;
+export type Portrait = Pick<Face, "x" | "y" | "radius_y" | "at">;
 
 /** A square around a face, within the image, which is closed. */
 async function cropFace(image: ImageBitmap, { x, y, radius_y }: Portrait): Promise<ImageBitmap> {

@@ -2,6 +2,7 @@
 import { batch, effect } from "@preact/signals";
 import type { Failure, Painting, ShotOptions, Trim } from "./backend.ts";
 import { newClip, showClip, toPainting } from "./clips.ts";
+import { withoutUndo } from "./history.ts";
 import {
   backend,
   chosenFrames,
@@ -86,15 +87,10 @@ async function restoreKeyframes({
   const exists = (id = "") => kept[ids.indexOf(id)] ?? false;
   const keep = (list: Painting[]) =>
     list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
-  const [past, future] = [trip.past, trip.future].map(edits =>
-    edits.map(edit => ({ ...edit, paintings: keep(edit.paintings) })),
-  );
   return {
     trip: {
       ...trip,
       paintings: keep(trip.paintings),
-      past,
-      future,
       incoming: trip.incoming.filter(exists),
       sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined,
     },
@@ -151,7 +147,7 @@ function synchronize(): void {
       merged = merge(own, base, named(stored, own.name));
     if (isSame(merged, own)) return own;
     const edits = editsOf(merged);
-    updateClip(one.key, edits);
+    withoutUndo(() => updateClip(one.key, edits));
     return storeClip({ ...one, ...edits });
   });
   const kept = stored.flatMap(one => named(listed, one.name) ?? (named(synchronized, one.name) ? [] : one)),

@@ -1,10 +1,11 @@
 /** Two pictures with a divider between them. Every view draws into these two canvases, so switching leaves no gap. */
-import { signal, useSignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { type ComponentChildren, createRef } from "preact";
 import type { Source } from "./backend.ts";
 import { draw, focusSlider, Icon, sizeOf } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { type view, zoomed } from "./playback.ts";
+import type { Point } from "./selections.ts";
 import { source } from "./state.ts";
 
 /** At 100 %, a drag within so many pixels of the divider moves it; any other drag moves the picture. */
@@ -65,16 +66,39 @@ export const showBothSides = () => void (divider.peek() < EDGE && (divider.value
 
 const clamp = (value: number) => Math.min(100, Math.max(0, value));
 
-export function Wipe({ labels }: { labels: ComponentChildren[] }) {
-  const centre = useSignal([50, 50]);
-  const { view, of, width = 0, height = 0, split } = shown.value ?? {},
-    sides = [width, height].map(side => side / devicePixelRatio);
+/** At 100 %, the point of the picture that lies at the same percentages of the stage. */
+const anchor = signal([50, 50]);
 
-  function pan(by: number[]) {
-    const { clientWidth, clientHeight } = figure.current!,
-      spare = [sides[0] - clientWidth, sides[1] - clientHeight];
-    centre.value = centre.value.map((at, axis) => (spare[axis] > 0 ? clamp(at - (100 * by[axis]) / spare[axis]) : 50));
-  }
+const zoomedSides = () => [shown.value?.width ?? 0, shown.value?.height ?? 0].map(side => side / devicePixelRatio);
+
+/** The pixels by which the picture at 100 % is wider and higher than the stage. */
+function measureOverhang(): number[] {
+  const { clientWidth = 0, clientHeight = 0 } = figure.current?.parentElement ?? {},
+    [width, height] = zoomedSides();
+  return [width - clientWidth, height - clientHeight];
+}
+
+/** Moves the picture by so many pixels. */
+export function pan(by: number[]): void {
+  const overhang = measureOverhang();
+  anchor.value = anchor.value.map((at, axis) =>
+    overhang[axis] > 0 ? clamp(at - (100 * by[axis]) / overhang[axis]) : at,
+  );
+}
+
+/** Brings a point into view. */
+export const panTo = ({ x, y }: Point) => void (anchor.value = [100 * x, 100 * y]);
+
+/** The place of the picture at 100 %, for all layers of the stage. */
+export function zoomStyle(): string {
+  const [width, height] = zoomedSides(),
+    [x, y] = measureOverhang().map((pixels, axis) => (pixels > 0 ? anchor.value[axis] : 50));
+  return `--x:${x}%;--y:${y}%;--width:${width}px;--height:${height}px`;
+}
+
+export function Wipe({ labels }: { labels: ComponentChildren[] }) {
+  const { view, of, split } = shown.value ?? {};
+
   function onPointerDown(start: PointerEvent) {
     if (start.button || (start.target as Element).closest("button")) return;
     const element = figure.current!,
@@ -97,15 +121,13 @@ export function Wipe({ labels }: { labels: ComponentChildren[] }) {
     pan(ARROWS[event.key]);
   }
 
-  const style = `--at:${split ? divider.value : 0}%;--x:${centre.value[0]}%;--y:${centre.value[1]}%;--width:${sides[0]}px;--height:${sides[1]}px`;
   return (
     <figure
       class="wipe"
       ref={figure}
-      style={style}
+      style={`--at:${split ? divider.value : 0}%`}
       hidden={of !== source.value?.id || (!of && view !== "camera")}
       data-view={view}
-      data-zoomed={zoomed.value}
       data-sweeping={sweeping.value}
       data-whole={divider.value < EDGE}
       onPointerDown={onPointerDown}
