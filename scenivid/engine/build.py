@@ -119,7 +119,7 @@ def build(request: Request) -> Chain:
     objects = ObjectTracks(request) if settings.object else None
     things = objects.list_things(plan.layered) if objects else []
     faces = _chosen_faces(request, plan)
-    composite = composite_stage(request, plan, overlay, landmarks, face_models_note)
+    composite = composite_stage(request, plan, overlay, landmarks, face_models_note, things)
     request.notes.extend(plan.notes)
     models = load_models(request, plan, style)
     resolved |= {

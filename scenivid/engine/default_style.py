@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import DependencyError
+from scenivid.objects.selection import has_only
 from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE, SCENE_STYLE
 from scenivid.styles.paths import unshadow_preset
 
@@ -14,7 +16,7 @@ if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
 _HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
-"""The effect that lies in the part that `--only` leaves as filmed."""
+"""The effect that lies in the part that `--only` leaves as filmed, unless a thing of `only` is added."""
 
 
 def default_style() -> str:
@@ -41,13 +43,15 @@ def resolve_default(settings: StylizeSettings, stylizer: Stylizer | None = None)
         return with_default(settings, PLAIN_STYLE)
     if default_style() != DEFAULT_STYLE:
         return with_default(settings, SCENE_STYLE)
-    unwanted = find_unwanted_effects(settings.only, settings.hdr, settings.like is not None)
+    unwanted = find_unwanted_effects(settings.only, settings.hdr, settings.like is not None, settings.object)
     kept = {effect: "keep" for effect in unwanted if effect in settings.look.inherited}
     return merge_settings(settings, kept) if kept else settings
 
 
-def find_unwanted_effects(only: str | None, hdr: str | None, has_palette: bool) -> set[str]:
+def find_unwanted_effects(
+    only: str | None, hdr: str | None, has_palette: bool, objects: Sequence[str] | None
+) -> set[str]:
     """The effects that the default style leaves out with these options."""
-    hidden = {_HIDDEN_BY_ONLY[only]} if only in _HIDDEN_BY_ONLY else set()
+    hidden = {_HIDDEN_BY_ONLY[only]} if only in _HIDDEN_BY_ONLY and not has_only(objects) else set()
     # The source's highlights would show through a painted sky, which doesn't follow another palette either.
     return hidden | {"sky"} if hdr == "keep" or has_palette else hidden

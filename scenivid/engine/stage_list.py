@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.layers import Grading
+from scenivid.effects.masks.only import Only
 from scenivid.engine.analysis.later_frames import read_later_frames
 from scenivid.engine.loading import Models
 from scenivid.engine.plan import Plan, parses_in_bf16
@@ -31,7 +33,9 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.objects.covering import CoverFaces
 from scenivid.stages.objects.masking import MaskInbetweens, MaskObjects
+from scenivid.stages.objects.outline import Outline
 from scenivid.stages.objects.placing import PlaceObjects
 from scenivid.stages.objects.things import Thing, spare_faces
 from scenivid.stages.overlays.copying import Grade
@@ -76,6 +80,8 @@ def list_stages(
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
     if things and plan.layered:
         stages.append(PlaceObjects(backend, things))
+    if persons and (covering := [thing for thing in things if thing.action != "only"]):
+        stages.append(CoverFaces(covering, partial(host_parser, request, plan), workers))
     if plan.layered:
         stages.append(FollowPrint(_face_finder(request, persons), plan.keeps_captions))
     if keyframes is not None:
@@ -109,8 +115,8 @@ def list_stages(
             from scenivid.stages.composite.late_overlay import LateOverlay
 
             stages.append(LateOverlay(overlay, settings.strength, workers))
-    if any(thing.action in ("keep", "only") for thing in things):
-        masks = MaskObjects(backend, things, settings.outside == "transparent", workers)
+    if _masks_objects(plan, things):
+        masks = _object_masks(request, plan, backend, things)
         stages.append(MaskInbetweens(masks) if persons and plan.schedule.kind == "inbetweens" else masks)
     if plan.keeps_captions:
         keep = KeepCaptions(backend, _overlay_grade(request), workers)
@@ -212,12 +218,14 @@ def composite_stage(
     keyframes: KeyframeRenderer | None,
     models: PeopleModels | None,
     face_models_note: str | None,
+    things: Sequence[Thing] = (),
 ) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
     if plan.schedule.kind == "inbetweens":  # `LateOverlay` has them
         keyframes = None
-    if not (effects := plan.effects) and keyframes is None:
+    effects = replace(plan.effects, only=None) if _masks_objects(plan, things) else plan.effects
+    if not effects and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask
     from scenivid.stages.composite.stage import Composite, Overlay
@@ -271,6 +279,31 @@ def open_scene(request: Request, plan: Plan, models: PeopleModels) -> SceneModel
     if _is_on_cuda(request, plan) and DINO.name in models.files:
         return open_cuda_scene_model(models.files[DINO.name], str(request.device))
     return host_scene(request, plan, models)
+
+
+def _masks_objects(plan: Plan, things: Sequence[Thing]) -> bool:
+    """Whether the run has `MaskObjects`."""
+    actions = ("keep", "only", "colour") if plan.effects.only else ("keep", "only")
+    return any(thing.action in actions for thing in things)
+
+
+def _object_masks(
+    request: Request, plan: Plan, backend: Backend[Any], things: Sequence[Thing]
+) -> MaskObjects:
+    outline = None
+    if plan.drawing and plan.layered:
+        scale = plan.format.size[0] / plan.format.inference_size[0]
+        outline = Outline(scale * plan.drawing.options.pen_width, min(plan.ink * plan.blend, 1.0))
+    return MaskObjects(
+        backend,
+        things,
+        partial(host_parser, request, plan),
+        cuts_out=request.settings.outside == "transparent",
+        outline=outline,
+        only=Only(plan.effects.only) if plan.effects.only else None,
+        outcomes=request.outcomes,
+        workers=plan.workers,
+    )
 
 
 def _content_reader(request: Request, plan: Plan, persons: FollowPersons | None) -> ContentReader:

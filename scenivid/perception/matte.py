@@ -30,8 +30,6 @@ class SelectedThings:
 
     cels: Plane
     """1 on what is never skin, hair or sky. These planes are larger than the matte's own."""
-    outlined: Plane | None
-    """1 on what gets an outline even where the model has drawn none."""
     paints: Mapping[int, tuple[Plane, tuple[float, float, float]]]
     """The matte and the RGB of each painted thing, by its place among the run's."""
 

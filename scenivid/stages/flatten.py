@@ -191,12 +191,8 @@ class _Fill(Stage):
         alpha = getattr(part.source, "opacity", None)
         if alpha is not None:
             alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
-        outlined = self._upload([one.selected.outlined if one.selected else None for one in part.mattes])
-        outlined = None if outlined is None else resize_to(outlined, size)
         objects = self._list_paints(part)
-        drawing = draw(
-            part.analysis, part.light, self.plan.options, size, alpha, part.paints, objects, outlined
-        )
+        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha, part.paints, objects)
         if (printed := self._upload([one.printed for one in part.mattes])) is not None:
             source, layers = self.backend.source_luma(part), Layers.of(part.analysis.surfaces.mattes)
             chroma = part.analysis.drawing.chroma

@@ -203,7 +203,7 @@ class Choices(_StyleOptions):
         """Use the style that the command line would use with these options."""
         if style := configured_style():
             return replace(self, style=style)
-        unwanted = find_unwanted_effects(self.only, self.hdr, bool(self.like))
+        unwanted = find_unwanted_effects(self.only, self.hdr, bool(self.like), self.object)
         changes: dict[str, Any] = {effect: "keep" for effect in unwanted if getattr(self, effect) is None}
         return replace(self, style=default_style(), **changes)
 

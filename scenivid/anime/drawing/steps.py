@@ -123,11 +123,10 @@ def draw(
     alpha: Field | None = None,
     paints: Paints | None = None,
     objects: Sequence[ObjectPaint] = (),
-    outlined: Field | None = None,
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`.
 
-    `alpha` and `outlined` have that size too, and each gets a stroke along its border.
+    `alpha` has that size too, and gets a stroke along its border.
     """
     surfaces = analysis.surfaces
     skin = None if paints is None else (paints.skin.opacity, paints.skin.colour)
@@ -139,9 +138,8 @@ def draw(
     is_upscaled = size[0] > luma.shape[-2]  # upscaling sharpens too
     if analysis.pencil is not None and not is_upscaled:
         luma = sharpen_background(luma, Layers.of(surfaces.mattes))
-    for shape in alpha, outlined:
-        if shape is not None:
-            strokes = outline_alpha(strokes, shape, options.pen_width * size[0] / luma.shape[-2])
+    if alpha is not None:
+        strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)
 
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.paints.palette import Complexion
+from scenivid.imaging.planes import Plane
 from scenivid.perception.faces.facial_hair import FacialHair
 from scenivid.perception.faces.glasses import Rims
 from scenivid.perception.faces.traits import FaceTraits
@@ -55,6 +56,8 @@ class Cast:
     """The numbers of those whose look, or whose named role, has changed since the previous frame."""
     kept_choices: Mapping[int, CharacterChoices] = field(default_factory=dict)
     """`Kept.choices`, by the number of each person for whom `choices` has None."""
+    cover: Plane | None = None
+    """1 on the things of `--object`, behind which faces are drawn. It spans the frame, at any size."""
 
     def role(self, number: int) -> Role:
         return self.roles.get(number, NO_ROLE)

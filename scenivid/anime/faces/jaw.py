@@ -15,12 +15,12 @@ import numpy as np
 from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.distance import detail_of, distance_of
 from scenivid.imaging.filters import gaussian_blur, gradient_magnitude
-from scenivid.imaging.geometry import Array, follow_share, lerp, profile
+from scenivid.imaging.geometry import Array, follow_share, invert, lerp, profile, warp_affine
 from scenivid.imaging.jit.kernels import ease
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
+from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, map_to_crop, regrid
 from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.labels.label_map import Label, LabelMap
@@ -97,11 +97,19 @@ def measure_jaw(head: Head, labels: LabelMap, before: Jaw | None, stubble: float
     neck = (in_view * ramp(skin, *_NECK))[:, None].astype(np.float32)
     neck = gaussian_blur(neck, _SMOOTHING)
     room = _measure_room(head, labels)
-    pinned = _find_pinned(head)
+    pinned = _find_pinned(regrid(head.thin_objects, head.grid.view, _WARP_GRID.view, None) > 0)
     if before is None:
         return Jaw(offsets, neck, room, pinned)
     share = follow_share(abs(offsets - before.offsets).max(), _SLACK)
     return Jaw(lerp(before.offsets, offsets, share), neck, room, pinned)
+
+
+def pin_jaw(jaw: Jaw, head: Head, cover: Array) -> Jaw:
+    """The jaw whose taper bends nothing on `cover`, a plane of the whole frame."""
+    view = _WARP_GRID.view
+    to_cover = invert(map_to_crop(head.face, view, head.frame.size, cover.shape))
+    pinned = _find_pinned(warp_affine(cover, to_cover, view.size) > 0.5)
+    return replace(jaw, pinned=np.maximum(jaw.pinned, pinned))
 
 
 def jaw_opacity(visibility: Visibility) -> float:
@@ -139,9 +147,8 @@ def _measure_room(head: Head, labels: LabelMap) -> Array:
     return ramp(gaussian_blur(free[:, None], _ROOM_SIGMA), *_ROOM)
 
 
-def _find_pinned(head: Head) -> Array:
-    objects = regrid(head.thin_objects, head.grid.view, _WARP_GRID.view, None)
-    distance = cv.distanceTransform((objects == 0).view(np.uint8), cv2.DIST_L2, 3)
+def _find_pinned(is_rigid: Array) -> Array:
+    distance = cv.distanceTransform((~is_rigid).view(np.uint8), cv2.DIST_L2, 3)
     return np.asarray(ramp(distance / _WARP_GRID.unit, *_PINNED))
 
 

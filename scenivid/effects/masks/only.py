@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.masks.spill import remove_spill
+from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.joint_bilateral import joint_bilateral
@@ -14,6 +15,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
+from scenivid.perception.matte import Matte
 
 _MASK_SIDE = 960
 """Long side in pixels up to which the matte's border is refined."""
@@ -35,16 +37,23 @@ class Only:
 
     def __call__(self, scene: Scene, /) -> None:
         assert scene.matte is not None
-        coarse = scene.matte.subjects if self.stylized == "subjects" else scene.matte.people
-        mask = refine_mask(coarse, scene.reduced)
-        if mask.max() > 0.5:
-            scene.applied("only")
-        else:
-            scene.skipped("only", _NOTHING_FOUND[self.stylized])
-        outside = mask if self.stylized == "background" else np.subtract(1, mask)
+        outside = 1 - self.find_stylized(scene.matte, scene.reduced, scene.outcomes)
         if scene.result.alpha is not None:
             remove_spill(scene.result, outside)
         scene.result.mix(scene.source, outside)
+
+    def find_stylized(
+        self, matte: Matte, source: Canvas, outcomes: Outcomes, added: Plane | None = None
+    ) -> Plane:
+        """1 on the part, and on what is `added` to it, which is a result of `refine_mask`."""
+        mask = refine_mask(matte.subjects if self.stylized == "subjects" else matte.people, source)
+        is_found = mask.max() > 0.5
+        if self.stylized == "background":
+            mask = 1 - mask
+        elif added is not None:
+            is_found = True
+        outcomes.record("only", None if is_found else (0, _NOTHING_FOUND[self.stylized]))
+        return mask if added is None else np.maximum(mask, added)
 
 
 def refine_mask(coarse: Plane, source: Canvas) -> Plane:

@@ -10,14 +10,14 @@ import numpy as np
 
 from scenivid.anime.faces.beard import shape_overhang
 from scenivid.anime.faces.cast import Cast
-from scenivid.anime.faces.cel import Cel
+from scenivid.anime.faces.cel import Cel, Mask
 from scenivid.anime.faces.character import Character, update_character
 from scenivid.anime.faces.eyes import draw_eyes
 from scenivid.anime.faces.features import draw_cheeks, draw_creases, draw_nose
 from scenivid.anime.faces.glasses import draw_glasses
 from scenivid.anime.faces.hair import draw_hair_shine
 from scenivid.anime.faces.hands import keep_hands
-from scenivid.anime.faces.jaw import taper_jaw
+from scenivid.anime.faces.jaw import pin_jaw, taper_jaw
 from scenivid.anime.faces.mouth import draw_mouth, draw_profile_grin
 from scenivid.anime.faces.palette import FacePalette, filter_skin, measure_skin, mix_palette
 from scenivid.anime.faces.skin import choose_boldness, paint_skin
@@ -68,7 +68,8 @@ class Faces:
     def _redraw(self, scene: Scene, cast: Cast) -> None:
         with scene.turn.in_order("face character"):
             faces = self._update(scene, cast)
-        to_source = View.over((0, 0, *scene.display_size[::-1]), scene.result.size).matrix
+        box = 0, 0, *scene.display_size[::-1]
+        to_source = View.over(box, scene.result.size).matrix
         frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
         styled = {}
         skins = {}
@@ -81,13 +82,19 @@ class Faces:
             if not scene.handover.flash:
                 self._skins = skins
         colour = 1.0 if scene.light is None else np.asarray(scene.light.colour).item()
+        cover = Mask()
+        if cast.cover is not None:
+            cover = frame.through(View.over(box, cast.cover.shape).matrix).image(cast.cover)
         for number, (head, character) in reversed(faces.items()):  # smaller faces are farther away
+            if cast.cover is not None:
+                character = replace(character, jaw=pin_jaw(character.jaw, head, cast.cover))
             cel = frame.through(head.face.matrix)
             seen = cast.people.faces[number]
             opacity = seen.feature_opacity
-            with keep_hands(
+            hands = keep_hands(
                 cel, head, cast.labels.maps[number], cast.labels.hands, seen.visibility.skin.level
-            ):
+            )
+            with cel.protect(cover), hands:
                 self._draw(cel, head.face, character, styled[number], skins[number], colour, opacity)
             if character.visibility.has_features:
                 scene.applied("faces")

@@ -37,7 +37,16 @@ from scenivid.video.open import probe
 
 _UNSTATED_DRAWING = 4
 """The last `DRAWING_VERSION` that the records of batches didn't state."""
-_UNCHANGED_SINCE = {"flats": 15, "faces": 16, "only": 7, "onnx": 6, "sky": 15, "textures": 3, "carried": 15}
+_UNCHANGED_SINCE = {
+    "flats": 15,
+    "faces": 16,
+    "only": 7,
+    "onnx": 6,
+    "sky": 15,
+    "textures": 3,
+    "carried": 15,
+    "object": 16,
+}
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
 _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
@@ -226,6 +235,8 @@ def find_outdated_feature(
     effects = {name for name in changed if before.get(name) and now.get(name)}
     if effects & {"faces", "only"}:
         return "found and drew people"
+    if "object" in effects:
+        return "followed and masked objects"
     if "carried" in effects and has_flats:  # it had no inbetweens
         return "laid painted keyframes over this style"
     if "carried" in effects and before.get("shots") and now.get("shots"):

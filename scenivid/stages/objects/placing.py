@@ -10,21 +10,17 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.fields import resize_to
-from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.ramps import ramp, smoothstep
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte, SelectedThings
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part
-from scenivid.stages.objects.things import UNDER_OUTLINE, Thing, unite
+from scenivid.stages.objects.things import UNDER_OUTLINE, Thing
 from scenivid.stages.pipeline import Stage
 
 _WORN = (0.3, 0.7)
 """The share of a thing that the parser takes for people, over which it is lit like them."""
-_STEADY_LINE = 2.0
-_LINE_EDGE = (0.3, 0.7)
-"""A blur of a matte, and a ramp of the result, which take the wobble out of its outline."""
 
 
 @dataclass(eq=False)
@@ -62,9 +58,6 @@ class PlaceObjects(Stage):
                 people = _decide_people(people, resize(plane, matte.size))
             if thing.colour is not None:
                 paints[self.things.index(thing)] = cv.dilate(plane, UNDER_OUTLINE), thing.colour
-        outlined = unite([plane for thing, plane in found.items() if thing.action == "keep"])
-        if outlined is not None:
-            outlined = smoothstep(gaussian_blur(outlined, _STEADY_LINE), *_LINE_EDGE)
         small = resize(cels, matte.size)
         return replace(
             matte,
@@ -72,7 +65,7 @@ class PlaceObjects(Stage):
             people=people,
             skin=matte.skin * (1 - small),
             hair=matte.hair * (1 - small),
-            selected=SelectedThings(cels, outlined, paints),
+            selected=SelectedThings(cels, paints),
         )
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import reduce
+from functools import cached_property, reduce
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices, Rgb
 from scenivid.anime.faces.cast import Kept
+from scenivid.imaging.colour_set import NO_COLOURS, ColourSet
 from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane
 from scenivid.perception.person import HeadPlace, Person
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
 
 _COVERED = 0.7
 """The share of a face's features that a matte must cover to contain that face."""
+_OWN = 0.95
+"""The share of a selection whose colours count as the thing's. The rarest may be a finger's."""
 UNDER_OUTLINE = square_kernel(1)
 """A matte's error, which the outline hides. A kept thing shrinks by it, and a paint spreads by it."""
 
@@ -39,6 +42,14 @@ class Thing:
     """The people whose faces the selection contained."""
     selected: tuple[Image, Plane] | None = None
     """The frame of the selection and the matte there, from which its own colours are learned."""
+
+    @cached_property
+    def colours(self) -> ColourSet:
+        """Those that it had when it was selected."""
+        if self.selected is None:
+            return NO_COLOURS
+        image, matte = self.selected
+        return ColourSet.of(image / np.float32(255), matte > 0.5, _OWN)
 
 
 def contains_face(matte: Plane | None, face: HeadPlace) -> bool:

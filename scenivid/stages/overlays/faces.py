@@ -90,11 +90,11 @@ def map_protection(faces: Sequence[HeadPlace], overlays: Overlays) -> Plane | No
     return resize(protected, overlays.opacity.shape) if protected[covered > 0].any() else None
 
 
-def map_heads(faces: Sequence[HeadPlace], size: tuple[int, ...]) -> Plane:
-    """1 on the heads of these faces, at a height and width."""
+def map_heads(faces: Sequence[HeadPlace], size: tuple[int, ...], is_window: bool = False) -> Plane:
+    """1 on the heads of these faces, or on all that a camera window shows, at a height and width."""
     heads = np.zeros(size, np.float32)
     for face in faces:
-        np.maximum(heads, ramp(_measure_distances(face, size), *_HEAD), out=heads)
+        np.maximum(heads, ramp(_measure_distances(face, size), *(_WINDOW if is_window else _HEAD)), out=heads)
     return heads
 
 
