@@ -37,7 +37,7 @@ from scenivid.stages.objects.covering import CoverFaces
 from scenivid.stages.objects.masking import MaskInbetweens, MaskObjects
 from scenivid.stages.objects.outline import Outline
 from scenivid.stages.objects.placing import PlaceObjects
-from scenivid.stages.objects.things import Thing, spare_faces
+from scenivid.stages.objects.things import Thing, spare_faces, unite
 from scenivid.stages.overlays.copying import Grade
 from scenivid.stages.overlays.faces import search_tiles
 from scenivid.stages.overlays.late import KeepLateCaptions
@@ -209,6 +209,7 @@ def persons_stage(
         workers=plan.workers,
         roles=survey.roles,
         looks=survey.looks,
+        find_things=lambda pts: unite([thing.matte(pts) for thing in things]),
     )
 
 

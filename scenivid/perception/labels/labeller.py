@@ -30,6 +30,8 @@ _SEARCH_S = 0.15
 """Time between two searches for palms."""
 _MOST_SEARCHED = 3
 """The largest faces near which hands are looked for, which bounds the time for a crowd."""
+_HIDDEN = (0.2, 0.8)
+"""The share of a hand's landmarks that lie on a thing which hides it. With more, the hand is that thing."""
 _CERTAIN = (0.6, 0.95)
 """A ramp of a label's share. The matte's own borders stay, since they follow every frame."""
 
@@ -59,12 +61,17 @@ class Labeller:
         source: Canvas,
         matte: Matte | None,
         motion: PlaneMotion | None,
+        things: Plane | None = None,
     ) -> tuple[Labels, Matte | None]:
-        """The labels after one more frame, which has square pixels, and its matte with them."""
+        """The labels after one more frame, which has square pixels, and its matte with them.
+
+        `things` is the matte of what the user has selected, at any size.
+        """
         heads = {seen.track.number: people.head(seen.track.number, source) for _, seen in people.with_faces}
         labels = self._track_hands(before, people, heads, source, matte, motion)
+        hands = [one for one in labels.hands if things is None or not _is_behind(one, things, source.size)]
         maps = {
-            number: _update_map(before, labels.hands, people, number, head, matte, motion)
+            number: _update_map(before, hands, people, number, head, matte, motion)
             for number, head in heads.items()
         }
         return replace(labels, maps=maps), matte and _paste_maps(matte, people, maps, source.size)
@@ -98,6 +105,12 @@ class Labeller:
         if is_due:
             hands = tracker.search(hands)
         return replace(labels, hands=tuple(hands), unsearched_s=0.0 if is_due else unsearched_s)
+
+
+def _is_behind(hand: Hand, things: Plane, size: tuple[int, int]) -> bool:
+    """Whether a thing hides so much of a hand that its fingers are guessed, and may land on a cheek."""
+    pixels = (hand.points[:, :2] + 0.5) * np.divide(things.shape, size)[::-1] - 0.5
+    return bool(_HIDDEN[0] < sample_at(things, pixels).mean() < _HIDDEN[1])
 
 
 def _update_map(

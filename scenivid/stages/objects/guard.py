@@ -80,11 +80,11 @@ class HeadCrop:
         middle = map_features([_IN_CROP], view.size) > 0
         shown = self._face & middle
         if shown.sum() < _SEEN * middle.sum():
-            refused = self._open(claimed & ~colours.contains(self._image), _PRINT)
+            refused = self._ignore_lines(~colours.contains(self._image), claimed, _PRINT)
         elif (claimed & shown).sum() > _SLIPPED * shown.sum():
             return withhold_head(matte, self.place)
         else:
-            refused = self._open(claimed & self._find_refused(claimed, colours), _SLIVER)
+            refused = self._ignore_lines(self._find_refused(claimed, colours), claimed, _SLIVER)
         withheld = np.maximum(cv.dilate(refused, self._kernel(_MARGIN)), self._inner_face)
         withheld = head * gaussian_blur(withheld.astype(np.float32), FINE)
         return matte * (1 - warp_affine(withheld, invert(view.matrix), matte.shape, cv2.BORDER_CONSTANT))
@@ -99,8 +99,12 @@ class HeadCrop:
         beside_face = self._find(FACE, SKIN) & like_skin & ~is_own
         return self._inner_face | self._find(EYE, BROW, MOUTH) | on_face | beside_face
 
-    def _open(self, region: Region, radius: float) -> Grey:
-        return np.asarray(cv.morphologyEx(region.view(np.uint8), cv2.MORPH_OPEN, self._kernel(radius)))
+    def _ignore_lines(self, refused: Region, claimed: Region, radius: float) -> Grey:
+        """The claimed pixels that are refused, except for thin lines along those that pass."""
+        disputed = (claimed & refused).view(np.uint8)
+        broad = cv.morphologyEx(disputed, cv2.MORPH_OPEN, self._kernel(radius))
+        near = cv.dilate((claimed & ~refused).view(np.uint8), self._kernel(radius), iterations=2)
+        return np.asarray(broad | (disputed > near))
 
     @cached_property
     def _side(self) -> int:

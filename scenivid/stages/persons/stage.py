@@ -16,6 +16,7 @@ from scenivid.anime.faces.looks import Looks, follow_looks
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import split
+from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.labels.labeller import Labeller
 from scenivid.perception.matte import Matte
@@ -51,6 +52,8 @@ class FollowPersons(Stage):
     looks: Mapping[int, Mapping[str, Looks]] = field(default_factory=dict)
     """As in `Survey`."""
     labeller: Labeller = field(default_factory=Labeller)
+    find_things: Callable[[Fraction], Plane | None] | None = None
+    """Returns the matte of all things of `--object`, in the frame with this timestamp."""
     _cast: Cast | None = None
     """Tracking runs ahead of the paints, which save both in `_state`."""
     name = "persons"
@@ -137,7 +140,8 @@ class FollowPersons(Stage):
             before = self.first if before is None and self.first else PersonsState()
         kept = shown = PaintState()
         handover = part.handovers[index]
-        labels, labelled = self.labeller.label(before.cast.labels, people, canvas, matte, motion)
+        things = self.find_things(part.source.pts[index]) if self.find_things else None
+        labels, labelled = self.labeller.label(before.cast.labels, people, canvas, matte, motion, things)
         cast = replace(cast, labels=labels)
         if self.mixer and labelled and people.persons:
             matte = labelled
