@@ -17,9 +17,10 @@ from scenivid.imaging.colour import RGB_MATRIX, to_planes
 from scenivid.imaging.colour_set import ALL_COLOURS, NO_COLOURS, ColourSet
 from scenivid.perception import people_parser
 from scenivid.perception.labels.labeller import _is_behind
+from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 from scenivid.stages.objects.guard import HeadCrop
-from scenivid.stages.objects.masking import MaskInbetweens
+from scenivid.stages.objects.masking import MaskInbetweens, _join_to_people
 from scenivid.stages.objects.things import Thing
 from scenivid.weights.wheel import FACES
 
@@ -115,6 +116,13 @@ def test_the_taper_of_a_jaw_stops_near_a_thing():
     pinned = pin_jaw(Jaw(None, None, None, 0.0), head, np.float32(box(200, 0, SIDE, SIDE))).pinned
     left, right = np.array_split(pinned, 3, axis=1)[::2]
     assert left.max() == 0 and right.min() == 1
+
+
+def test_no_gap_is_left_between_a_person_and_a_selected_thing_that_they_hold():
+    held, other = box(100, 100, 200, 200), box(250, 100, 300, 200)
+    people = np.float32(~(held | other))
+    matte = Matte(np.float32(EVERYTHING), people, 0 * people, 0 * people)
+    assert np.array_equal(_join_to_people(matte, np.float32(shrink(held, 8))).people, ~other)
 
 
 def test_the_default_style_keeps_the_effects_that_an_added_thing_may_need():

@@ -17,6 +17,7 @@ from scenivid.effects.outcomes import Outcomes
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour_set import ALL_COLOURS
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import Parser
@@ -32,6 +33,10 @@ from scenivid.stages.overlays.copying import read_like
 from scenivid.stages.overlays.stage import find_own_faces, join_frames
 from scenivid.stages.pipeline import Stage
 
+_HELD = 0.1
+"""The share of a pixel from which the parser takes it for something that a person holds."""
+_SAME_THING = (0.3, 0.5)
+"""The share of that area that selected things must cover to be what is held."""
 _Drawings = Sequence[tuple[Part, int]]
 """The frames whose faces count in a frame, each as a part and an index."""
 
@@ -114,6 +119,9 @@ class MaskObjects(Stage):
         inside = None if things is None else refine_mask(things, filmed)
         if self.only is not None:
             assert matte is not None
+            shown = unite([plane for thing, plane in found.items() if thing.action != "draw"])
+            if shown is not None and self.only.stylized == "people":
+                matte = _join_to_people(matte, shown)
             inside = self.only.find_stylized(matte, filmed, self.outcomes, inside)
         outside = np.ones_like(filmed.luma) if inside is None else 1 - inside
         if self.cuts_out:  # nothing filmed shows there
@@ -151,3 +159,12 @@ class MaskInbetweens(GapStage):
     def _fill(self, frames: list[Frame], previous: Frame | None, following: Frame | None) -> list[Any]:
         drawings = [one for one in (previous, following) if one]
         return [self._masks.mask(frame, drawings) for frame in frames]
+
+
+def _join_to_people(matte: Matte, things: Plane) -> Matte:
+    """Count held things among the people. The parser's are too large, which would leave a gap around them."""
+    held = matte.subjects - matte.people
+    _, areas = cv.connectedComponents((held > _HELD).view(np.uint8))
+    selected = np.bincount(areas.ravel(), resize(things, matte.size).ravel())
+    joined = ramp(np.float32(selected / np.maximum(np.bincount(areas.ravel()), 1)), *_SAME_THING)
+    return replace(matte, people=matte.people + held * joined[areas] * (areas > 0))
