@@ -87,7 +87,8 @@ class HeadCrop:
             refused = self._ignore_lines(self._find_refused(claimed, colours), claimed, _SLIVER)
         withheld = np.maximum(cv.dilate(refused, self._kernel(_MARGIN)), self._inner_face)
         withheld = head * gaussian_blur(withheld.astype(np.float32), FINE)
-        return matte * (1 - warp_affine(withheld, invert(view.matrix), matte.shape, cv2.BORDER_CONSTANT))
+        withheld = warp_affine(withheld, invert(view.matrix), matte.shape, cv2.BORDER_CONSTANT)
+        return np.asarray(matte * (1 - withheld))
 
     def _find_refused(self, claimed: Region, colours: ColourSet) -> Region:
         """What may be the face, its ears or its neck, if the parser sees that face."""

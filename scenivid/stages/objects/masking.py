@@ -166,5 +166,6 @@ def _join_to_people(matte: Matte, things: Plane) -> Matte:
     held = matte.subjects - matte.people
     _, areas = cv.connectedComponents((held > _HELD).view(np.uint8))
     selected = np.bincount(areas.ravel(), resize(things, matte.size).ravel())
-    joined = ramp(np.float32(selected / np.maximum(np.bincount(areas.ravel()), 1)), *_SAME_THING)
+    shares = np.asarray(selected / np.maximum(np.bincount(areas.ravel()), 1), np.float32)
+    joined = ramp(shares, *_SAME_THING)
     return replace(matte, people=matte.people + held * joined[areas] * (areas > 0))

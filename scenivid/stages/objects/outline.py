@@ -31,4 +31,4 @@ class Outline:
         shape = resize(smoothstep(gaussian_blur(matte, _STEADY_LINE), *_LINE_EDGE), canvas.size)[None]
         stroke = np.asarray(outline_alpha(np.zeros_like(shape), shape, self.width))[0]
         canvas.tint(0, 0, stroke, self.opacity, _INK)
-        return np.maximum(shape[0], stroke).clip(0, 1)
+        return np.asarray(np.maximum(shape[0], stroke).clip(0, 1))

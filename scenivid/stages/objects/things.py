@@ -49,7 +49,7 @@ class Thing:
         if self.selected is None:
             return NO_COLOURS
         image, matte = self.selected
-        return ColourSet.of(image / np.float32(255), matte > 0.5, _OWN)
+        return ColourSet.of(np.asarray(image / 255, np.float32), matte > 0.5, _OWN)
 
 
 def contains_face(matte: Plane | None, face: HeadPlace) -> bool:
