@@ -109,11 +109,11 @@ export function setTraits(changes: Traits): void {
  * A point on a named face means the person whom it is named as. So that the face's former person keeps their choices,
  * their points in this shot move to a view in a shot without namings. Somebody who has no such view is that face alone.
  */
-function leaveShot(values: string[] | null, face: Face): string[] | null {
+function leaveShot(values: string[] | null, person: Face, named: string): string[] | null {
   const shotOf = (point: string) => shotAt(shots.value, frameFrom(parsePoint(point).at, source.value!.rate));
-  const named = [face, ...namings.value].map(({ point }) => shotOf(point)),
-    elsewhere = findPerson(cast.value, face)?.points?.find(point => !named.includes(shotOf(point)));
-  const isMoved = (point: string) => isAmong(face, [point]) && shotOf(point) === shotOf(face.point);
+  const taken = [named, ...namings.value.map(({ point }) => point)].map(shotOf),
+    elsewhere = findPerson(cast.value, person)?.points?.find(point => !taken.includes(shotOf(point)));
+  const isMoved = (point: string) => isAmong(person, [point]) && shotOf(point) === shotOf(named);
   return elsewhere ? movePoints(values, isMoved, elsewhere) : values;
 }
 
@@ -125,7 +125,9 @@ export function nameFace(head: Face | string, same: string): void {
   const isReplaced = (value: string) => face?.named_by.includes(value) || parseNamings([value])[0]?.point === point,
     others = before?.filter(value => !isReplaced(value)) ?? null,
     naming = `${point}:is=${same}`;
-  const character = [...((face ? leaveShot(others, face) : others) ?? []), ...(same ? [naming] : [])];
+  const former = face ? [face] : (cast.value ?? []).filter(one => one.point !== same), // a head may have been anybody's
+    moved = former.reduce((values, person) => leaveShot(values, person, point), others),
+    character = [...(moved ?? []), ...(same ? [naming] : [])];
   setOptions({ character: character.length ? character : null });
   if (!same) return;
 
