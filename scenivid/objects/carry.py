@@ -2,29 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
-from itertools import pairwise
-from typing import cast
 
-import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from scenivid.errors import InputError
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.ramps import smoothstep
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import resize_linear
 from scenivid.imaging.windows import find_window
-from scenivid.motion.consistency import working_size
-from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.masks import find_mismatch, refill
 from scenivid.motion.sampler import displace
 from scenivid.objects.sam import Image
 
-_FLOW_SIDE = 448
 _FIT_STEPS = (3, 1)
 """Pixels between the samples of each pass. The first spans a cell of the model's logits."""
 _REACH = 12
@@ -46,80 +36,21 @@ class Carried:
     """1 where the frame shows what the sample has shown."""
 
 
-class Footage:
-    """Consecutive frames of one shot, in either direction. Indices count from the first of them."""
-
-    def __init__(
-        self, read: Callable[[Sequence[int]], list[Image]], size: tuple[int, int], frames: range
-    ) -> None:
-        """`read` returns frames of the source at `size`, and raises `InputError` if all are damaged."""
-        self.size, self.last = size, len(frames) - 1
-        self._read, self._frames = read, frames
-        self._images: dict[int, Image] = {}
-        self._small = small = working_size(*self.size, _FLOW_SIDE)
-        self._estimator = Dis(Effort.SPARSE)
-        self._greys: dict[int, Grey] = {}
-        self._flows: dict[tuple[int, int], NDArray[np.float16]] = {}
-        """Half precision, since every flow of these frames is kept."""
-        self._scale = np.divide(self.size, small, dtype=np.float32)[::-1]
-
-    def prefetch(self, indices: Sequence[int]) -> None:
-        """Read only these frames, which may be all that is needed."""
-        with suppress(InputError):  # they are damaged, and others will replace them
-            images = self._read([self._frames[index] for index in indices])
-            self._images.update(zip(indices, images, strict=True))
-
-    def image(self, index: int) -> Image:
-        """The first frame that hasn't been prefetched makes it read all."""
-        if index not in self._images:
-            self._images.update(enumerate(self._read(self._frames)))
-        return self._images[index]
-
-    def carry(self, matte: Plane, source: int, target: int) -> Carried:
-        """Carry the matte of one frame to another."""
-        *_, flow = self._chain_flows(source, target)
-        return self._warp(matte, source, target, flow)
-
-    def carry_through(self, matte: Plane, source: int, target: int) -> list[Carried]:
-        """The same for each frame between the two, from `source` on."""
-        step = 1 if target > source else -1
-        frames = range(source + step, target, step)
-        flows = zip(frames, self._chain_flows(source, target), strict=False)
-        return [self._warp(matte, source, frame, flow) for frame, flow in flows]
-
-    def _chain_flows(self, source: int, target: int) -> Iterator[Plane]:
-        """The flow back to `source` from each later frame. Warping only once keeps a matte sharp."""
-        step = 1 if target > source else -1
-        total = None
-        for before, now in pairwise(range(source, target + step, step)):
-            flow = self._estimate_flow(now, before)
-            total = flow if total is None else flow + displace(total, flow)
-            yield total
-
-    def _estimate_flow(self, one: int, other: int) -> Plane:
-        if (one, other) not in self._flows:
-            flow = self._estimator.between(self._read_grey(one), self._read_grey(other))
-            self._flows[one, other] = flow.astype(np.float16)
-        return self._flows[one, other].astype(np.float32)
-
-    def _read_grey(self, index: int) -> Grey:
-        if index not in self._greys:
-            grey = cv.cvtColor(self.image(index), cv2.COLOR_RGB2GRAY)
-            self._greys[index] = cast(Grey, resize(grey, self._small))
-        return self._greys[index]
-
-    def _warp(self, matte: Plane, source: int, target: int, flow: Plane) -> Carried:
-        flow = resize_linear(cv.multiply(flow, (*self._scale.tolist(), 0, 0)), self.size)
-        matte = displace(matte, flow)
-        trust = np.ones_like(matte)
-        if (matte > 0).any():
-            window = find_window(matte > 0, _REACH)
-            expected = _to_planes(displace(self.image(source), flow)[window])
-            image = _to_planes(self.image(target)[window])
-            mismatch = find_mismatch(image, expected)
-            matte[window] += mismatch * (refill(matte[window][None], expected, image)[0] - matte[window])
-            trust[window] = 1 - mismatch
-        return Carried(matte, trust)
+def warp_matte(matte: Plane, flow: Plane, source: Image, target: Image) -> Carried:
+    """Carry a matte from one frame to another. `flow` has any size, and points from `target` to `source`."""
+    if flow.shape[:2] != matte.shape:
+        scale = np.divide(matte.shape, flow.shape[:2])[::-1]
+        flow = resize_linear(cv.multiply(flow, (*scale.tolist(), 0, 0)), matte.shape)
+    matte = displace(matte, flow)
+    trust = np.ones_like(matte)
+    if (is_covered := matte > 0).any():
+        window = rows, columns = find_window(is_covered, _REACH)
+        expected = _to_planes(displace(source, cv.add(flow[window], (columns.start, rows.start, 0, 0))))
+        image = _to_planes(target[window])
+        mismatch = find_mismatch(image, expected)
+        matte[window] += mismatch * (refill(matte[window][None], expected, image)[0] - matte[window])
+        trust[window] = 1 - mismatch
+    return Carried(matte, trust)
 
 
 def read_logits(logits: Plane, size: tuple[int, ...]) -> Plane:
@@ -152,4 +83,4 @@ def fit_matte(matte: Plane, image: Image) -> Grey:
 
 
 def _to_planes(image: Image) -> Plane:
-    return np.multiply(np.moveaxis(image, 2, 0), np.float32(1 / 255), order="C")
+    return np.stack(cv.split(image)) * np.float32(1 / 255)

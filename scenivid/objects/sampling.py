@@ -1,251 +1,259 @@
-"""Follows a thing through a few seconds of one shot.
+"""Finds a thing in the frames of the `Grid`, each from one earlier sample, its guide.
 
-The model runs on evenly spaced frames, and between two of them wherever the flow can't explain its answers.
-A mask that doesn't continue the previous one must resemble the selection, and must not be something that was
+The guide is a long step back where the grid has one, so an excerpt needs few of the samples before it, and
+gets the same ones as a whole run. A long step counts only if the thing can't have been confused with another
+on the way. Otherwise, the guide is a medium step back, and then a usual one.
+
+A mask that doesn't continue its guide's must resemble the selection, and must not be something that was
 visible beside the thing. Until the thing is found, the model's scout first tries to rule each frame out.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from itertools import pairwise
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Literal, Protocol, cast
 
-import cv2
 import numpy as np
 
-from scenivid.imaging.filters import square_kernel
-from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.objects.carry import Carried, Footage, blend, fit_matte, read_logits, read_opacity
-from scenivid.objects.sam import Features, Image, Mask, Memory, Sam
+from scenivid.imaging.filters import to_uint8
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.resampling import resize
+from scenivid.imaging.windows import find_window
+from scenivid.objects.carry import Carried, read_logits, read_opacity
+from scenivid.objects.footage import Footage
+from scenivid.objects.grid import Leg, list_frames
+from scenivid.objects.recognition import (
+    CLEARLY_PRESENT,
+    SAME_COLOURS,
+    Target,
+    compare_colours,
+    has_jumped,
+    is_explained,
+    measure_colours,
+    measure_iou,
+    overlaps,
+)
+from scenivid.objects.sam import Image, Mask, Memory, Sam
 
-_RECENT = 2
-"""Samples that the model attends to, apart from the selection. Each costs a tenth of a sample's time."""
-_FOUND_ANEW = 2.0
-"""The least logit of the thing's presence, where no earlier mask leads to it."""
-_SAME_COLOURS = 0.6
-"""The least Bhattacharyya coefficient of its colours with the selection's there."""
-_SCOUTED_SCORE, _SCOUTED_COLOURS = 1.0, 0.55
-"""The same for the scout. They passed all that the model found of ten things, and a fifth of other frames."""
-_COLOUR_BINS = [6, 16, 16]
-"""Of L, a and b. Lightness is coarse, since it changes between shots."""
-_CONTINUES = 0.25
-"""The share of the smaller of two masks that they must have in common to be one thing."""
-_EXPLAINED = 0.6
-"""The share of a mask that the flow must explain in an earlier frame, for it to have been visible there."""
-_AGREES = 0.75
-"""The IoU of a carried mask with the next sample from which no sample is needed between them."""
-_TOLERANCE = square_kernel(2)
-"""Differences that are thinner than this are the model's uncertainty about a border."""
-
-
-@dataclass(frozen=True, eq=False)
-class Target:
-    """The thing in the frame in which it was selected."""
-
-    memory: Memory
-    colours: Plane
-    """From `measure_colours`."""
-    scout: tuple[Sam, Memory] | None
-    """`Sam.scout`, and its own memory of that frame."""
-
-    @classmethod
-    def remember(cls, sam: Sam, image: Image, features: Features, mask: Mask) -> Target:
-        small = sam.scout
-        scout = None if small is None else (small, small.remember(small.encode(image), mask))
-        return cls(sam.remember(features, mask), measure_colours(image, mask), scout)
-
-    def may_be_in(self, image: Image) -> bool:
-        """False if the scout rules that out."""
-        if self.scout is None:
-            return True
-        scout, memory = self.scout
-        guess, _ = scout.find(scout.encode(image), memory, [])
-        mask = read_logits(guess.logits, image.shape[:2]) > 0.5
-        return guess.score >= _SCOUTED_SCORE and self.compare_colours(image, mask) >= _SCOUTED_COLOURS
-
-    def compare_colours(self, image: Image, mask: Mask) -> float:
-        return float(np.sqrt(measure_colours(image, mask) * self.colours).sum())
+Change = Literal["light", "scene"] | None
+ChangeFinder = Callable[[Sequence[int], Iterable[Image]], Change]
+"""Says what changes, other than by motion, in these frames, given their images or parts of them."""
+_TRACED = 0.5
+"""The IoU with its guide's that a mask must have once the flow has carried it back over a long step."""
+_MOST_GROWTH = 2.0
+"""The factor by which its area may differ from its guide's if the flow can't confirm it."""
+_STEADY_COLOURS = 0.95
+"""The likeness of its colours to its guide's below which a dissolve is looked for."""
+_KEPT_SAMPLES = 24
+"""Those of two long steps, and the ones that lead there."""
 
 
-@dataclass(frozen=True, eq=False)
-class Spacing:
-    """Frames from one sample to the next."""
+@dataclass(eq=False)
+class Sample:
+    """What the model has found in one frame. Both planes are opacities in 0..255, at `Footage.small_size`."""
 
-    usual: int
-    least: int
-
-
-@dataclass(frozen=True, eq=False)
-class Stretch:
-    """The result for consecutive frames. All planes are opacities in 0..255."""
-
-    mattes: Sequence[Grey | None]
-    """None where the thing is absent."""
+    frame: int
+    matte: Grey | None = None
     rival: Grey | None = None
-    """A look-alike in the last frame."""
-
-
-@dataclass(frozen=True, eq=False)
-class _Sample:
-    matte: Plane | None = None
-    memory: Memory | None = None
-    rival: Plane | None = None
+    """A look-alike, which is followed so that it isn't taken for the thing."""
+    is_traced: bool = field(default=False, kw_only=True)
+    """Whether the flow clearly leads to the same mask in its guide."""
+    is_recognized: bool = field(default=False, kw_only=True)
+    """Whether it would also count without a guide."""
+    memory: Memory | None = field(default=None, kw_only=True)
+    """It is derived from the matte once that is needed, so a cached sample guides exactly as a new one."""
 
     @property
     def is_empty(self) -> bool:
         return self.matte is None and self.rival is None
 
+    @property
+    def mask(self) -> Mask:
+        """Only for a sample with a matte."""
+        assert self.matte is not None
+        return self.matte > 127
 
-@dataclass(frozen=True, eq=False)
+
+class SampleStore(Protocol):
+    """Keeps samples for other runs."""
+
+    def load_sample(self, leg: Leg, frame: int) -> Sample | None: ...
+
+    def save_sample(self, leg: Leg, sample: Sample) -> None: ...
+
+
 class Sampler:
-    """Makes one `Stretch`."""
+    """Makes the samples of one thing. Each depends only on the selection, its frame and its `Leg`."""
 
-    sam: Sam
-    target: Target
-    footage: Footage
-    encode: Callable[[int], Features]
-    """Returns the features of a frame of the footage."""
-    spacing: Spacing
+    def __init__(
+        self,
+        sam: Sam,
+        footage: Footage,
+        frame: int,
+        matte: Grey,
+        store: SampleStore,
+        find_change: ChangeFinder,
+    ) -> None:
+        """`matte` is the selection in `frame`, at the size of the footage."""
+        self.footage = footage
+        self.report: Callable[[], None] = lambda: None
+        """It is called before each sample that takes time."""
+        self._sam, self._store, self._find_change = sam, store, find_change
+        self._target = Target(sam, footage, frame, matte > 127)
+        small = cast(Grey, resize(matte, footage.small_size))
+        self._selected = Sample(frame, small, memory=self._target.memory)
+        self._recall = lru_cache(_KEPT_SAMPLES)(self._load_or_step)
+        self._search = lru_cache(_KEPT_SAMPLES)(self._search_anew)
+        self._follow_back = lru_cache(_KEPT_SAMPLES)(self._step_back)
+        self._has_look_alike = lru_cache(_KEPT_SAMPLES)(self._search_look_alike)
 
-    def follow(self, before: Stretch | None) -> Stretch:
-        """`before` ends with the first frame of the footage; it is None at the start of a shot."""
-        last = self.footage.last
-        samples = {} if before is None else {0: self._resume(before)}
-        count = max(round(last / self.spacing.usual), 1)
-        frames = sorted({round(last * number / count) for number in range(count + 1)})
-        self._sample_evenly(frames, samples)
-        for first, second in pairwise(sorted(samples)):
-            self._refine(first, second, samples)
-        mattes = self._fill(samples)
-        if before is not None:
-            mattes[0] = before.mattes[-1]
-        rival = samples[last].rival
-        return Stretch(mattes, None if rival is None else cv.convertScaleAbs(rival, alpha=255))
+    def reach(self, leg: Leg, frame: int) -> Sample:
+        """The sample in a frame of the grid or at an end of the leg, as the steps from its origin find it."""
+        if frame == self._selected.frame:
+            return self._selected
+        return self._recall(leg.shorten(frame, self.footage.grid.stretch), frame)
 
-    def _resume(self, before: Stretch) -> _Sample:
-        """Begin with what is cached, so that tracking gives the same result after an interruption."""
-        matte, rival = (
-            None if one is None else read_opacity(one) for one in (before.mattes[-1], before.rival)
-        )
-        memory = None if matte is None else self.sam.remember(self.encode(0), matte > 0.5)
-        return _Sample(matte, memory, rival)
-
-    def _sample_evenly(self, frames: list[int], samples: dict[int, _Sample]) -> None:
-        """Where the thing is absent, every other frame suffices. Once it appears, it is followed back too.
+    def settle(self, leg: Leg, frame: int) -> Sample:
+        """The same, except that a thing which appears within a medium step is followed back.
 
         That includes a shot's first frame, in which it may have been too unclear to be found anew.
         """
-        resumed = set(samples)
-        if all(sample.is_empty for sample in samples.values()):
-            self.footage.prefetch([*frames[::2], frames[-1]])
-        for number, frame in enumerate(frames):
-            before = samples.get(frames[number - 1]) if number else None
-            is_absent = before is not None and before.is_empty
-            if frame in samples or (is_absent and frame != frames[-1]):
-                continue
-            samples[frame] = self._look(frame, sorted(samples), samples)
-            for later, earlier in pairwise(frames[number::-1]):
-                is_known = earlier in resumed or (earlier in samples and not samples[earlier].is_empty)
-                if samples[later].matte is None or is_known:
-                    break
-                samples[earlier] = self._look(earlier, [later], samples)
+        grid = self.footage.grid
+        sample = earlier = later = self.reach(leg, frame)
+        for _ in range(grid.medium // grid.usual):
+            if later.is_empty:
+                later = self.reach(leg, leg.after(later.frame, grid.usual))
+            elif later.matte is not None and earlier.is_empty:
+                earlier = self.reach(leg, leg.before(earlier.frame, grid.usual))
+        while later.matte is not None and later.frame != frame:
+            across = None if earlier.matte is None else earlier
+            later = self._follow_back(leg.shorten(later.frame, grid.usual), later, across)
+        return later if later.frame == frame else sample
 
-    def _refine(self, first: int, second: int, samples: dict[int, _Sample]) -> None:
-        """Sample between two frames, as in fast motion, or where the thing appears or leaves."""
-        if second - first < 2 * self.spacing.least or self._agree(first, second, samples):
-            return
-        middle = (first + second) // 2
-        guides = [second, first] if samples[first].matte is not None else [first, second]
-        samples[middle] = self._look(middle, guides, samples)
-        self._refine(first, middle, samples)
-        self._refine(middle, second, samples)
+    def look(self, leg: Leg, frame: int, guides: Sequence[Sample]) -> Sample:
+        """Run the model on a frame. Two guides lie on either side of it, and the last counts most."""
+        if not (guides := [guide for guide in guides if not guide.is_empty]):
+            return self._search(frame)
+        self.report()
+        self.footage.image(frame)  # this also reads the frames that the flow needs
+        guide = guides[-1]
+        memories = [self._remember(one) for one in guides if one.matte is not None]
+        found, score = self._find(frame, memories)
+        if found.matte is None:
+            return found
+        back = self.footage.carry(read_opacity(found.matte), frame, guide.frame)
+        thing, rival = (None if one is None else one > 127 for one in (guide.matte, guide.rival))
+        if thing is not None and has_jumped(back, thing):
+            return Sample(frame, rival=found.matte)
+        if thing is not None and overlaps(back, thing):
+            found.is_traced = score >= CLEARLY_PRESENT and self._is_traced(guide, found, back)
+            is_enclosed = len(memories) > 1  # stage light can look like a dissolve, but the thing returns
+            return found if is_enclosed else self._check_dissolve(leg, guide, found)
+        if rival is not None and overlaps(back, rival):
+            return Sample(frame, rival=found.matte, is_traced=thing is None)
+        if thing is not None and is_explained(back, found.matte > 127):
+            return Sample(frame, rival=found.matte)
+        return found if found.is_recognized else Sample(frame)
 
-    def _agree(self, first: int, second: int, samples: dict[int, _Sample]) -> bool:
-        one, other = samples[first].matte, samples[second].matte
-        if one is None or other is None:
-            return one is other
-        carried, seen = self.footage.carry(one, first, second).matte > 0.5, other > 0.5
-        different = cv.morphologyEx((carried ^ seen).view(np.uint8), cv2.MORPH_OPEN, _TOLERANCE)
-        return bool(np.count_nonzero(different) <= (1 - _AGREES) * np.count_nonzero(carried | seen))
+    def _load_or_step(self, leg: Leg, frame: int) -> Sample:
+        if frame % self.footage.grid.medium:
+            return self._step(leg, frame)
+        if (sample := self._store.load_sample(leg, frame)) is None:
+            self._store.save_sample(leg, sample := self._step(leg, frame))
+        return sample
 
-    def _look(self, frame: int, guides: Sequence[int], samples: dict[int, _Sample]) -> _Sample:
-        """Run the model on a frame. `guides` are frames with samples, of which the last counts most."""
-        known = [one for one in guides if not samples[one].is_empty]
-        image = self.footage.image(frame)
-        if not known and not self.target.may_be_in(image):
-            return _Sample()
-        memories = [memory for guide in guides if (memory := samples[guide].memory) is not None]
-        guess, memory = self.sam.find(self.encode(frame), self.target.memory, memories[-_RECENT:])
-        matte = read_logits(guess.logits, self.footage.size)
-        mask = matte > 0.5
-        if guess.score <= 0 or not mask.any():
-            return _Sample()
-        if known:
-            guide = samples[known[-1]]
-            back = self.footage.carry(matte, frame, known[-1])
-            if _has_jumped(back, guide.matte):
-                return _Sample(rival=matte)
-            if _overlaps(back.matte, guide.matte):
-                return _Sample(matte, memory)
-            if _overlaps(back.matte, guide.rival) or (guide.matte is not None and _is_explained(back, mask)):
-                return _Sample(rival=matte)
-        is_same = guess.score >= _FOUND_ANEW and self.target.compare_colours(image, mask) >= _SAME_COLOURS
-        return _Sample(matte, memory) if is_same else _Sample()
+    def _step(self, leg: Leg, frame: int) -> Sample:
+        """Take the longest step to a frame that is safe. Where the thing is absent, every other suffices."""
+        if frame == leg.origin:
+            return self._search(frame)
+        grid = self.footage.grid
+        nearest = leg.before(frame, grid.usual)
+        starts = (leg.before(frame, length) for length in (grid.long, grid.medium) if frame % length == 0)
+        for start in sorted(set(starts) - {nearest}, key=lambda start: leg.step * start):
+            guide = self.reach(leg, start)
+            if self._is_safe(guide, sample := self.look(leg, frame, [guide])):
+                return sample
+        guide = self.reach(leg, nearest)
+        if guide.is_empty and frame % grid.stretch and frame != leg.end:
+            return Sample(frame)
+        return self.look(leg, frame, [guide])
 
-    def _fill(self, samples: dict[int, _Sample]) -> list[Grey | None]:
-        """Fit every frame alike, so that the samples don't stand out."""
-        mattes = {frame: self._fit(sample.matte, frame) for frame, sample in samples.items()}
-        for first, second in pairwise(sorted(samples)):
-            one, other = samples[first].matte, samples[second].matte
-            forward = [] if one is None else self.footage.carry_through(one, first, second)
-            backward = [] if other is None else self.footage.carry_through(other, second, first)[::-1]
-            for number, frame in enumerate(range(first + 1, second)):
-                if forward and backward:
-                    matte = blend(forward[number], backward[number], (frame - first) / (second - first))
-                    mattes[frame] = self._fit(matte, frame)
-                elif carried := forward or backward:
-                    mattes[frame] = self._fit(_keep_recognized(carried[number]), frame)
-        return [mattes.get(frame) for frame in range(self.footage.last + 1)]
+    def _is_safe(self, guide: Sample, sample: Sample) -> bool:
+        """Whether a long step counts: the flow confirms it, or neither frame has anything to confuse."""
+        if sample.is_traced:
+            return True
+        if not sample.is_recognized or guide.rival is not None:
+            return False
+        seen = [one for one in (guide, sample) if one.matte is not None]
+        areas = [np.count_nonzero(one.mask) for one in seen]
+        return max(areas) <= _MOST_GROWTH * min(areas) and not any(map(self._has_look_alike, seen))
 
-    def _fit(self, matte: Plane | None, frame: int) -> Grey | None:
-        fitted = None if matte is None else fit_matte(matte, self.footage.image(frame))
-        return fitted if fitted is not None and fitted.max() > 127 else None
+    def _is_traced(self, guide: Sample, sample: Sample, back: Carried) -> bool:
+        """Whether the flow leads back to the guide's mask, and stays on the thing's colours on the way.
 
+        Where the flow loses a thing, its mask stays behind, and a look-alike could step into it.
+        """
+        footage, usual = self.footage, self.footage.grid.usual
+        if measure_iou(back.matte > 0.5, guide.mask) < _TRACED:
+            return False
+        colours, matte = self._measure_colours(sample), sample.mask.astype(np.float32)
+        for frame in list_frames(sample.frame, guide.frame)[usual:-1:usual]:
+            mask = footage.carry(matte, sample.frame, frame).matte > 0.5
+            if compare_colours(colours, measure_colours(footage.small(frame), mask)) < SAME_COLOURS:
+                return False
+        return True
 
-def measure_colours(image: Image, mask: Mask) -> Plane:
-    """The smoothed histogram of a mask's colours in CIELAB, which sums to 1."""
-    lab = cv.cvtColor(image, cv2.COLOR_RGB2Lab)
-    counts = cv.calcHist([lab], [0, 1, 2], mask.view(np.uint8), _COLOUR_BINS, [0, 256, 32, 224, 32, 224])
-    for axis in range(3):
-        padded = np.pad(counts, [(1, 1) if one == axis else (0, 0) for one in range(3)], "edge")
-        counts = np.lib.stride_tricks.sliding_window_view(padded, 3, axis) @ np.array([1, 4, 1], np.float32)
-    return np.asarray(counts / max(counts.sum(), 1))
+    def _check_dissolve(self, leg: Leg, guide: Sample, sample: Sample) -> Sample:
+        """The model follows a mask through a dissolve, onto whatever takes the thing's place.
 
+        In another scene, the thing must be found anew, as after a cut. If only its place has changed, the
+        model must still know it, whatever its colours: a phone can show another page.
+        """
+        footage, frame = self.footage, sample.frame
+        if compare_colours(self._measure_colours(guide), self._measure_colours(sample)) >= _STEADY_COLOURS:
+            return sample
+        first, last = sorted((guide.frame, frame), key=lambda one: leg.step * one)
+        ends = leg.move(first, -footage.grid.medium), leg.move(last, footage.grid.stretch)
+        frames = footage.grid.list_coarse(min(ends), max(ends))
+        if self._find_change(frames, map(footage.small, frames)) == "scene":
+            return self._search(frame)
+        window = find_window(guide.mask | sample.mask)
+        if sample.is_recognized or not self._find_change(
+            frames, (footage.small(one)[window] for one in frames)
+        ):
+            return sample
+        return sample if self._find(frame, [])[1] >= CLEARLY_PRESENT else Sample(frame)
 
-def _overlaps(one: Plane, other: Plane | None) -> bool:
-    if other is None:
-        return False
-    first, second = one > 0.5, other > 0.5
-    smaller = min(np.count_nonzero(first), np.count_nonzero(second))
-    return bool(np.count_nonzero(first & second) > _CONTINUES * smaller)
+    def _measure_colours(self, sample: Sample) -> Plane:
+        return measure_colours(self.footage.small(sample.frame), sample.mask)
 
+    def _search_anew(self, frame: int) -> Sample:
+        self.report()
+        if not self._target.may_be_in(frame):
+            return Sample(frame)
+        found, _ = self._find(frame, [])
+        return found if found.is_recognized else Sample(frame)
 
-def _has_jumped(back: Carried, earlier: Plane | None) -> bool:
-    """Whether a mask has left most of the thing for something larger beside it, such as what now hides it."""
-    if earlier is None:
-        return False
-    thing = earlier > 0.5
-    kept = np.count_nonzero(thing & (back.matte > 0.5))
-    beside = np.count_nonzero(~thing & (back.matte * back.trust > 0.5))
-    return bool(2 * kept < np.count_nonzero(thing) < beside)
+    def _step_back(self, leg: Leg, later: Sample, across: Sample | None) -> Sample:
+        """`across` shows the thing on the other side of a short gap."""
+        guides = [later] if across is None else [across, later]
+        return self.look(leg, leg.before(later.frame, self.footage.grid.usual), guides)
 
+    def _search_look_alike(self, sample: Sample) -> bool:
+        return self._target.has_look_alike(sample.frame, sample.mask)
 
-def _is_explained(back: Carried, mask: Mask) -> bool:
-    """Whether what has a mask was already visible in the frame to which it has been carried."""
-    return bool(np.count_nonzero(back.matte * back.trust > 0.5) > _EXPLAINED * np.count_nonzero(mask))
+    def _find(self, frame: int, memories: Sequence[Memory]) -> tuple[Sample, float]:
+        """The model's answer, and the logit that the thing is present."""
+        guess = self._sam.find(self.footage.encode(self._sam, frame), self._target.memory, memories)
+        found = Sample(frame, to_uint8(read_logits(guess.logits, self.footage.small_size)))
+        if guess.score <= 0 or not found.mask.any():
+            return Sample(frame), guess.score
+        found.is_recognized = self._target.recognizes(guess, self._measure_colours(found))
+        return found, guess.score
 
-
-def _keep_recognized(carried: Carried) -> Plane:
-    """A matte that no sample confirms from the other side. If much has changed, only the rest stays."""
-    return carried.matte if _is_explained(carried, carried.matte > 0.5) else carried.matte * carried.trust
+    def _remember(self, sample: Sample) -> Memory:
+        if sample.memory is None:
+            sample.memory = self._sam.remember(self.footage.encode(self._sam, sample.frame), sample.mask)
+        return sample.memory

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
+from itertools import chain, repeat
 from pathlib import Path
 
 import cv2
@@ -14,7 +15,7 @@ import numpy as np
 from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.build import select_device
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.track import ObjectTrack
+from scenivid.engine.objects.track import ObjectTrack, follow_together
 from scenivid.engine.preview.footage import open_analysis, open_at
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
@@ -26,7 +27,9 @@ from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import strip_folders
 
 _CACHED_PICKERS = 4
-"""Sources whose last clicked frame stays encoded."""
+"""Sources whose last clicked frames stay encoded."""
+_FURTHER_OBJECT = 1 / 3
+"""What an object costs beside another, whose frames, features and flow it shares."""
 
 
 class ObjectFinder:
@@ -51,11 +54,12 @@ class ObjectFinder:
         """Cache the mattes of the settings' objects in one frame. Following them there delays no click."""
         picker = ObjectPicker(open_analysis(source, settings), str(select_device(settings.device)))
         frame = picker.source.frame_at(time_s)
-        for text in settings.object or ():
-            selection = ObjectEdit.parse(text).selection
+        tracks = []
+        for selection in dict.fromkeys(ObjectEdit.parse(text).selection for text in settings.object or ()):
             self.matte(source, selection, settings)
-            if (track := ObjectTrack(picker, selection)).frame != frame:
-                track.follow(range(frame, frame + 1))
+            tracks.append(ObjectTrack(picker, selection))
+        follow_together([(track, range(frame, frame + 1)) for track in tracks if track.frame != frame])
+        picker.footage.clear()
 
     def measure_unfollowed(
         self, source: SourceFile, choices: Choices, settings: StylizeSettings
@@ -71,7 +75,10 @@ class ObjectFinder:
         counts = [len(frames)] * len(selections)
         if picker.source.cuts.knows(frames[1:]):  # or else nothing was followed, and counting would decode
             counts = [ObjectTrack(picker, selection).count_missing(frames) for selection in selections]
-        return [count / source.rate_hz for count in counts]
+        shares = chain([1], repeat(_FURTHER_OBJECT))
+        return [
+            share * count / source.rate_hz for count, share in zip(sorted(counts)[::-1], shares, strict=False)
+        ]
 
     @contextmanager
     def _use_picker(self, source: SourceFile, settings: StylizeSettings) -> Iterator[ObjectPicker]:

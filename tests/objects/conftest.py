@@ -4,7 +4,7 @@ from functools import partial
 import pytest
 from things import ColourSam
 
-from scenivid.engine.objects import track
+from scenivid.engine.objects import store
 from scenivid.machine.compiled_cache import matte_cache
 from scenivid.objects import sam
 
@@ -13,7 +13,7 @@ from scenivid.objects import sam
 def cache(tmp_path, monkeypatch):
     """The folder of this test's mattes."""
     folder = tmp_path / "mattes"
-    monkeypatch.setattr(track, "matte_cache", partial(replace, matte_cache(), folders=(folder,)))
+    monkeypatch.setattr(store, "matte_cache", partial(replace, matte_cache(), folders=(folder,)))
     return folder
 
 

@@ -41,7 +41,7 @@ class SlippingSam(ColourSam):
 
     def find(self, features, selected, recent):
         sign = 1 if self.spreads else -1
-        return sam.Guess(np.full((100, 100), 10 * sign, np.float32), 5.0 * sign), {}
+        return sam.Guess(np.full((100, 100), 10 * sign, np.float32), 5.0 * sign)
 
 
 @pytest.fixture

@@ -184,7 +184,7 @@ def test_a_worker_that_updates_reports_all_shots_and_objects_as_one_step(video, 
     with show_steps(states.append):
         stylize_video(video, output, settings, pool=InlinePool(ModelCache()))
     done = [state.done for state in states]
-    assert {state.total for state in states} == {50} and done == sorted(done) and 40 < done[-1] < 50
+    assert {state.total for state in states} == {52} and done == sorted(done) and 40 < done[-1] < 52
 
 
 def test_images_and_excerpts_get_the_thing_of_their_source(video, model, tmp_path):

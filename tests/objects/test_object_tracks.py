@@ -49,7 +49,7 @@ def test_a_thing_is_followed_both_ways_and_across_cuts_from_a_few_samples(video,
 
 def test_cuda_samples_every_frame(video, model):
     open_track(video, device="cuda:0").follow(range(77, 110))
-    assert model.encoded == 37  # the stretch that contains these frames
+    assert model.encoded == 40  # the two stretches of these frames, and the samples before them
 
 
 def test_fast_motion_gets_more_samples(tmp_path, model):
@@ -82,7 +82,7 @@ def test_a_mask_that_jumps_to_a_larger_neighbour_is_dropped_although_they_overla
 ):
     video = make_video(tmp_path / "in.mkv", [(10, lambda index: [(40, 40, RED)])])
     logits = np.where(disc_mask(62, 40, 21), 10, -10).astype(np.float32)
-    monkeypatch.setattr(model, "find", lambda *_: (sam.Guess(logits, 5.0), {}))
+    monkeypatch.setattr(model, "find", lambda *_: sam.Guess(logits, 5.0))
     track = open_track(video, point_at(40, 40, 0))
     mattes = (track.matte(frame) for frame in range(10))
     assert not any(matte[40, 70] for matte in mattes if matte is not None)
@@ -101,10 +101,12 @@ def test_only_the_scout_looks_at_shots_without_the_thing_and_only_at_a_few_frame
 ):
     shots = [(5, lambda index: [(40, 40, RED)]), (60, lambda index: [(60, 50, BLUE)]), SHOTS[0]]
     track = open_track(make_video(tmp_path / "in.mkv", shots), point_at(40, 40, 0))
-    model.scout, read, frames = ColourSam(), track._picker.read, set()
-    monkeypatch.setattr(track._picker, "read", lambda indices: frames.update(indices) or read(indices))
+    model.scout, read, frames = ColourSam(), track.picker.read, set()
+    monkeypatch.setattr(
+        track.picker.footage, "_read", lambda indices: frames.update(indices) or read(indices)
+    )
     assert track.follow(range(5, 65)) == []
-    assert frames == {0, 5, 23, 41, 56, 64} and (model.encoded, model.scout.encoded) == (1, 6)
+    assert frames == {0, 5, 18, 36, 54, 64} and (model.encoded, model.scout.encoded) == (1, 6)
     assert [span.frames for span in track.follow(range(5, 80))] == [range(65, 80)]
 
 
@@ -114,8 +116,8 @@ def test_a_thing_that_is_found_late_is_followed_back_to_the_first_frame_of_its_s
     find = model.find
 
     def doubt_at_first(features, selected, recent):
-        guess, memory = find(features, selected, recent)
-        return replace(guess, score=1.0) if memory["centre"][1] > 95 else guess, memory
+        guess = find(features, selected, recent)
+        return replace(guess, score=1.0) if guess.logits[30, 108] > 0 else guess
 
     monkeypatch.setattr(model, "find", doubt_at_first)
     assert [span.frames for span in open_track(video).follow(range(15))] == [range(15)]

@@ -40,12 +40,16 @@ def draw_frames(shots: Sequence[Shot]) -> list[np.ndarray]:
 
 
 def make_video(path: Path, shots: Sequence[Shot]) -> Path:
+    return write_video(path, draw_frames(shots))
+
+
+def write_video(path: Path, frames: Sequence[np.ndarray]) -> Path:
     """Without loss."""
     with av.open(str(path), "w") as file:
         stream = file.add_stream("ffv1", rate=RATE)
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = WIDTH, HEIGHT, "bgr0"
-        for frame in draw_frames(shots):
+        for frame in frames:
             file.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         file.mux(stream.encode())
     return path
@@ -77,6 +81,9 @@ class ColourSam:
         part = whole & (np.abs(np.arange(len(image)) - row) < 5)[:, None]
         return [_guess(part, 0.5), _guess(part, 0.6), _guess(whole, 0.9), _guess(whole, 0.8)]
 
+    def outline(self, features, box):
+        return self.propose(features, [], box)[-1]
+
     def refine(self, features, points, box, mask):
         return _guess(mask, 1.0)
 
@@ -88,9 +95,9 @@ class ColourSam:
         image, last = features["image"], (recent or [selected])[-1]["centre"]
         blobs = _find_blobs(image, selected["colour"])
         if not blobs:
-            return _guess(np.zeros(image.shape[:2], bool), -5.0), {}
+            return _guess(np.zeros(image.shape[:2], bool), -5.0)
         mask = min(blobs, key=lambda one: np.linalg.norm(np.argwhere(one).mean(0) - last))
-        return _guess(mask, 5.0), self.remember(features, mask)
+        return _guess(mask, 5.0)
 
 
 def _find_blobs(image, colour):

@@ -46,6 +46,10 @@ def followed(monkeypatch):
     monkeypatch.setattr("scenivid.engine.objects.picker.ObjectPicker.encode", lambda *_: None)
     monkeypatch.setattr("scenivid.engine.objects.picker.ObjectPicker.matte", matte)
     monkeypatch.setattr("scenivid.engine.objects.track.ObjectTrack.follow", follow)
+    monkeypatch.setattr("scenivid.engine.objects.track.ObjectTrack.count_missing", lambda *_: 0)
+    monkeypatch.setattr(
+        "scenivid.ui.objects.follow_together", lambda wanted: [follow(*one) for one in wanted]
+    )
     monkeypatch.setattr("scenivid.engine.objects.track.TRACKING_VERSION", "stub")
     monkeypatch.setattr("scenivid.ui.work.following._PIECE_FRAMES", 6)
     return ranges
@@ -125,10 +129,10 @@ def test_the_estimate_includes_what_is_still_to_be_followed(own_home, client, so
     def estimate(**fields):
         return client.post("/api/estimate", json={"sources": [source], **fields}).json()["seconds"]
 
-    assert estimate() == 10 and estimate(object=["5%,5%:keep", "9%,9%:keep"]) == 16
+    assert estimate() == 10 and estimate(object=["5%,5%:keep", "9%,9%:keep"]) == 14
     assert estimate(object=["5%,5%:keep"], duration=0.5) == 11.5
     monkeypatch.setattr("scenivid.engine.analysis.cuts.SourceCuts.knows", lambda *_: True)
-    monkeypatch.setattr("scenivid.engine.objects.track._list_found", lambda _: [])  # all is cached
+    monkeypatch.setattr("scenivid.engine.objects.store.MatteStore.list_found", lambda *_: [])  # all is cached
     assert estimate(object=["5%,5%:keep"]) == 10
 
 

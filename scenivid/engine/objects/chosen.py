@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from scenivid.engine.objects.picker import ObjectPicker
-from scenivid.engine.objects.track import ObjectTrack
+from scenivid.engine.objects.track import ObjectTrack, follow_together
 from scenivid.engine.request import Request
 from scenivid.engine.resume.model_files import allow_face_models
 from scenivid.engine.settings import StylizeSettings
@@ -85,18 +85,17 @@ class ObjectTracks:
             if settings.changes_image or settings.outside == "transparent"
             for edit, track in self._list(settings)
         ]
-        missing = {(track, frames): track.count_missing(frames) for _, track, frames in tasks}
-        finished, total = 0, sum(missing.values())
         update = Meter(step_display.get()).begin(_STEP)
 
-        def report(done: int, _: int) -> None:
-            if finished + done < total:  # a full bar would mean that the run has ended
-                update(finished + done, total)
+        def report(done: int, total: int) -> None:
+            if done < total:  # a full bar would mean that the run has ended
+                update(done, total)
 
+        follow_together([(track, frames) for _, track, frames in tasks], report)
+        self._picker.footage.clear()
         found: dict[ObjectEdit, bool] = {}
         for edit, track, frames in tasks:
-            found[edit] = bool(track.follow(frames, report)) or found.get(edit, False)
-            finished += missing.pop((track, frames), 0)
+            found[edit] = found.get(edit, False) or bool(track.follow(frames))
         return found
 
     def describe(self, settings: StylizeSettings, frames: range, has_persons: bool) -> list[str]:

@@ -1,45 +1,38 @@
-"""Follows a selection through a source, as far as somebody asks, and caches its mattes on disk.
+"""Follows selections through a source, as far as somebody asks, and caches their mattes on disk.
 
-The shot of the selection is followed outwards from its frame. Every other shot is followed from its first
-frame, with only the selection in the model's memory. A frame therefore has the same matte in every run, and
-an excerpt needs no other shots. Shots are divided into stretches of about two seconds, each of which is one
-entry of the cache, and continues the previous one.
+One pass serves all selections, which share its frames, features and flows. It crosses what lies before the
+wanted frames in long steps. A frame has the same matte in every run, alone or beside other things.
 """
 
 from __future__ import annotations
 
-import io
-import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import groupby
-from typing import Any
 
-import numpy as np
-
+from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.objects.picker import ObjectPicker
+from scenivid.engine.objects.store import Mattes, MatteStore
+from scenivid.engine.objects.stretches import Stretch, Stretches
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Grey
-from scenivid.machine.compiled_cache import matte_cache
 from scenivid.objects import sam
-from scenivid.objects.carry import Footage
-from scenivid.objects.sampling import Sampler, Spacing, Stretch, Target
+from scenivid.objects.filling import fill_stretch
+from scenivid.objects.footage import Footage
+from scenivid.objects.grid import Leg, list_frames
+from scenivid.objects.sampling import Change, Sampler
 from scenivid.objects.selection import Selection
+from scenivid.stages.analyse.transitions import TransitionDetector
 
 Progress = Callable[[int, int], None]
 """Called with the finished and the total frames. An exception, such as `Cancelled`, ends the work."""
-TRACKING_VERSION = 4
+TRACKING_VERSION = 5
 """Raise this when the mattes change."""
-_USUAL_S, _LEAST_S = 0.45, 0.11
-"""The time from one sample to the next on a CPU, and the same in the fastest motion."""
-_MAX_SPACING = 27
-"""In frames. It bounds the memory at high frame rates."""
-_STRETCH_SAMPLES = 4
-_SCAN_FRAMES = 250
-"""The step in which the start of a shot is searched."""
+_KEPT_STRETCHES = 4
+"""They stay in memory, since the stages of a run work on several frames at once."""
 
 
 @dataclass(frozen=True)
@@ -52,16 +45,6 @@ class Span:
     """Seconds after the source's first frame. The end is that of the last frame."""
 
 
-@dataclass(frozen=True)
-class _Place:
-    """Where a stretch lies."""
-
-    origin: int
-    """The frame from which its shot is followed."""
-    frames: range
-    """In the order of tracking. Unless the first is the origin, it is the last of the previous stretch."""
-
-
 class ObjectTrack:
     """The mattes of one selection. Frames count from the source's first. It is thread-safe.
 
@@ -70,166 +53,98 @@ class ObjectTrack:
 
     def __init__(self, picker: ObjectPicker, selection: Selection) -> None:
         """Raises `ConfigError` if the selection's time is beyond the end."""
-        self._picker, self._selection = picker, selection
+        self.picker, self._selection = picker, selection
         self.source = source = picker.source
         with self._naming_errors():
             self.frame = source.frame_at(selection.time_s)
         """The frame of the selection."""
         self.key = source.name_entry(TRACKING_VERSION, replace(selection, time_s=Fraction(0)), self.frame)
-        rate_hz = float(source.reader.info.rate_hz)
-        usual = min(max(round(_USUAL_S * rate_hz), 1), _MAX_SPACING)
-        self._length = _STRETCH_SAMPLES * usual
-        self._spacing = Spacing(usual, max(round(_LEAST_S * rate_hz), 1))
-        if picker.device.startswith("cuda"):
-            self._spacing = Spacing(1, 1)
-        self._lock = threading.RLock()
-        self._recent: dict[_Place, Stretch] = {}
+        self._store = MatteStore(source, self.key)
+        self._stretches = Stretches(source, picker.footage.grid, self.frame)
+        self._recent: dict[Stretch, Mattes] = {}
 
     @cached_property
     def selected(self) -> Grey:
         """The matte in the selection's own frame."""
-        if (stretch := _load(self.key)) is None:
+        if (mattes := self._store.load(self.frame)) is None:
             with self._naming_errors():
-                _store(self.key, stretch := Stretch([self._picker.matte(self._selection)]))
-        assert stretch.mattes[0] is not None
-        return stretch.mattes[0]
+                self._store.save(self.frame, mattes := [self.picker.matte(self._selection)])
+        assert mattes[0] is not None
+        return mattes[0]
 
     def follow(self, frames: range | None = None, progress: Progress | None = None) -> list[Span]:
-        """Track whatever these frames still need, by default all, and return where the thing is in them.
-
-        `progress` is called for each stretch and sample, and not at all if everything is cached. After an
-        interruption, another call continues with the stretch that was unfinished.
-        """
+        """As `follow_together`, by default for all frames. Return where the thing is in them."""
         frames = range(self.source.starts.count) if frames is None else frames
-        with self._lock:
-            places = list(self._cover(frames))
-            found: set[int] = set()
-            self._track_all(self._plan(places), progress)
-            for place in places:
-                if (numbers := _list_found(self._name(place))) is None:  # the cache has been trimmed
-                    numbers = [at for at, one in enumerate(self._get(place).mattes) if one is not None]
-                found.update(place.frames[number] for number in numbers)
+        found: set[int] = set()
+        with self.picker.lock:
+            follow_together([(self, frames)], progress)
+            for stretch in self._stretches.cover(frames):
+                if (numbers := self._store.list_found(stretch)) is None:  # the cache has been trimmed
+                    numbers = [at for at, one in enumerate(self._get(stretch)) if one is not None]
+                found.update(stretch.frames[number] for number in numbers)
         runs = (list(run) for is_found, run in groupby(frames, found.__contains__) if is_found)
         seconds = self.source.seconds
         return [Span(range(run[0], run[-1] + 1), seconds(run[0]), seconds(run[-1] + 1)) for run in runs]
 
     def count_missing(self, frames: range) -> int:
         """The total that `follow` would report for these frames."""
-        with self._lock:
-            return sum(len(place.frames) for place in self._plan(self._cover(frames)))
+        with self.picker.lock:
+            return sum(task.weight for task in self._plan(self._stretches.cover(frames)))
 
     def matte(self, frame: int) -> Grey | None:
         """The opacity of the thing in 0..255, at `picker.size`; None if it is absent. This may track."""
-        with self._lock:
+        with self.picker.lock:
             if frame == self.frame:  # a preview of a click needs no tracking
                 return self.selected
-            place = next((one for one in self._recent if frame in one.frames), None) or self._locate(frame)
-            return self._get(place).mattes[place.frames.index(frame)]
+            recent = (one for one in self._recent if frame in one.frames)
+            stretch = next(recent, None) or self._stretches.locate(frame)
+            return self._get(stretch)[stretch.frames.index(frame)]
 
-    def _cover(self, frames: range) -> Iterator[_Place]:
-        if not self.source.cuts.knows(frames[1:]):  # one search is much quicker than one for each stretch
-            self.source.cuts.between(frames[0], frames[-1])
-        frame = frames.start
-        while frame < frames.stop:
-            yield (place := self._locate(frame))
-            frame = max(place.frames) + 1
+    def _get(self, stretch: Stretch) -> Mattes:
+        if mattes := self._recent.get(stretch) or self._store.load(stretch):
+            self._keep(stretch, mattes)
+        else:
+            _run(self.picker.footage, list(self._plan([stretch])), None)
+        return self._recent[stretch]
 
-    def _locate(self, frame: int) -> _Place:
-        cuts = self.source.cuts
-        if frame < self.frame and not cuts.separate(frame, self.frame):
-            first = self.frame - (self.frame - frame - 1) // self._length * self._length
-            last = max(first - self._length, 0)
-            last = max(cuts.between(last, frame), default=last)
-            return _Place(self.frame, range(first, last - 1, -1))
-        origin = self._find_origin(frame)
-        first = origin + max(frame - origin - 1, 0) // self._length * self._length
-        stop = min(first + self._length + 1, self.source.starts.count)
-        return _Place(origin, range(first, min(cuts.between(frame, stop - 1), default=stop)))
+    def _keep(self, stretch: Stretch, mattes: Mattes) -> None:
+        others = [item for item in self._recent.items() if item[0] != stretch]
+        self._recent = dict([*others[1 - _KEPT_STRETCHES :], (stretch, mattes)])
 
-    def _find_origin(self, frame: int) -> int:
-        """The first frame of a shot, or the selection's if that is nearer."""
-        earliest = self.frame if frame >= self.frame else 0
-        for last in range(frame, earliest, -_SCAN_FRAMES):
-            if found := self.source.cuts.between(max(last - _SCAN_FRAMES, earliest), last):
-                return found[-1]
-        return earliest
+    def _plan(self, stretches: Iterable[Stretch]) -> Iterator[_Task]:
+        """The stretches that aren't cached, and the long steps that lead to them."""
+        grid = self.picker.footage.grid
+        reached: set[int] = set()
+        for stretch in stretches:
+            if self._store.list_found(stretch) is not None:
+                continue
+            leg, frames = stretch.leg, stretch.frames
+            yield _Task(self, leg, frames, len(frames))
+            frame = leg.before(frames[-1], grid.long)
+            while frame != leg.origin and frame not in reached:
+                reached.add(frame)
+                if self._store.load_sample(leg.shorten(frame, grid.stretch), frame):
+                    break
+                yield _Task(self, leg, range(frame, frame + 1), grid.usual, is_step=True)
+                frame = leg.before(frame, grid.long)
+            if leg.step > 0:  # stretches are filled in the source's order
+                reached.add(frames[-1])
 
-    def _precede(self, place: _Place) -> _Place | None:
-        first, step = place.frames.start, place.frames.step
-        frames = range(first - step * self._length, first + step, step)
-        return None if first == place.origin else _Place(place.origin, frames)
-
-    def _plan(self, places: Iterable[_Place]) -> list[_Place]:
-        """What must be tracked for these stretches, in order."""
-        missing: dict[_Place, None] = {}
-        for place in places:
-            if place not in missing and _list_found(self._name(place)) is None:
-                missing |= dict.fromkeys(self._list_missing(place, missing))
-        return list(missing)
-
-    def _list_missing(self, place: _Place, planned: dict[_Place, None]) -> list[_Place]:
-        """A stretch, after those that it needs and that are neither at hand nor planned."""
-        chain = [place]
-        while (before := self._precede(chain[-1])) and before not in planned and not self._recall(before):
-            chain.append(before)
-        return chain[::-1]
-
-    def _get(self, place: _Place) -> Stretch:
-        if self._recall(place) is None:
-            self._track_all(self._list_missing(place, {}), None)
-        return self._recent[place]
-
-    def _recall(self, place: _Place) -> Stretch | None:
-        if stretch := self._recent.get(place) or _load(self._name(place)):
-            self._keep(place, stretch)
-        return stretch
-
-    def _keep(self, place: _Place, stretch: Stretch) -> None:
-        """Keep three stretches in memory, since the stages of a run work on several frames at once."""
-        others = [item for item in self._recent.items() if item[0] != place]
-        self._recent = dict([*others[-2:], (place, stretch)])
-
-    def _track_all(self, places: list[_Place], progress: Progress | None) -> None:
-        done, total = 0, sum(len(place.frames) for place in places)
-        for place in places:
-            if progress:
-                progress(done, total)
-            stretch = self._track(place, progress, done, total)
-            _store(self._name(place), stretch)
-            self._keep(place, stretch)
-            done += len(place.frames)
-        if progress and places:
-            progress(total, total)
-
-    def _track(self, place: _Place, progress: Progress | None, done: int, total: int) -> Stretch:
-        earlier = self._precede(place)
-        before = self._get(earlier) if earlier else None
-        if place.frames.start == self.frame:
-            before = Stretch([self.selected])
-        if before and len(place.frames) == 1:
-            return before
-        target = self._target
-        footage = Footage(self._picker.read, self._picker.size, place.frames)
-        reached = 0
-
-        def encode(index: int) -> sam.Features:
-            nonlocal reached
-            reached = max(reached, index)
-            if progress:
-                progress(done + reached, total)
-            return self._picker.encode(place.frames[index], footage.image(index))[1]
-
-        model = sam.load_sam(self._picker.device)
-        return Sampler(model, target, footage, encode, self._spacing).follow(before)
+    def _do(self, task: _Task, report: Callable[[], None]) -> None:
+        self._sampler.report = report
+        if task.is_step:
+            self._sampler.reach(task.leg, task.frames.start)
+            return
+        stretch, mattes = Stretch(task.leg, task.frames), fill_stretch(self._sampler, task.leg, task.frames)
+        if task.frames.start == self.frame:
+            mattes[0] = self.selected
+        self._store.save(stretch, mattes)
+        self._keep(stretch, mattes)
 
     @cached_property
-    def _target(self) -> Target:
-        mask = self.selected > 127
-        image, features = self._picker.encode(self.frame)
-        return Target.remember(sam.load_sam(self._picker.device), image, features, mask)
-
-    def _name(self, place: _Place) -> str:
-        return self.source.name_entry(self.key, place.origin, place.frames)
+    def _sampler(self) -> Sampler:
+        model, find_change = sam.load_sam(self.picker.device), partial(_find_change, self.source)
+        return Sampler(model, self.picker.footage, self.frame, self.selected, self._store, find_change)
 
     @contextmanager
     def _naming_errors(self) -> Iterator[None]:
@@ -239,24 +154,92 @@ class ObjectTrack:
             raise ConfigError(f"--object {self._selection}: {exc}") from exc
 
 
-def _store(name: str, stretch: Stretch) -> None:
-    planes = {str(number): one for number, one in enumerate(stretch.mattes)} | {"rival": stretch.rival}
-    arrays: dict[str, Any] = {key: plane for key, plane in planes.items() if plane is not None}
-    with io.BytesIO() as file:
-        np.savez_compressed(file, count=len(stretch.mattes), **arrays)
-        matte_cache().write(name, file.getvalue())
+def follow_together(wanted: Sequence[tuple[ObjectTrack, range]], progress: Progress | None = None) -> None:
+    """Track whatever these frames still need, for tracks of one picker.
+
+    `progress` is called for each sample, and not at all if everything is cached. After an interruption,
+    another call continues with the stretch that was unfinished.
+    """
+    if not wanted:
+        return
+    picker = wanted[0][0].picker
+    with picker.lock:
+        stretches: dict[ObjectTrack, dict[Stretch, None]] = {track: {} for track, _ in wanted}
+        for track, frames in sorted(wanted, key=lambda pair: pair[1].start):
+            stretches[track] |= dict.fromkeys(track._stretches.cover(frames))
+        _run(
+            picker.footage, [task for track, own in stretches.items() for task in track._plan(own)], progress
+        )
 
 
-def _load(name: str) -> Stretch | None:
-    if (content := matte_cache().read(name)) is None:
-        return None
-    with np.load(io.BytesIO(content)) as arrays:
-        return Stretch([arrays.get(str(number)) for number in range(arrays["count"])], arrays.get("rival"))
+@dataclass(frozen=True)
+class _Task:
+    """Fills a stretch, or takes a long step to a frame."""
+
+    track: ObjectTrack
+    leg: Leg
+    frames: range
+    weight: int
+    """The frames that it counts for in the progress."""
+    is_step: bool = False
+
+    @property
+    def goes_back(self) -> bool:
+        return self.is_step and self.leg.step < 0
+
+    @property
+    def position(self) -> int:
+        """The start of the stretch that it ends in, which is the same for all things."""
+        length = self.track.picker.footage.grid.stretch
+        return (max(self.frames) - 1) // length * length
 
 
-def _list_found(name: str) -> list[int] | None:
-    """The numbers of a cached stretch's frames that show the thing. No matte is decompressed."""
-    if (content := matte_cache().read(name)) is None:
-        return None
-    with np.load(io.BytesIO(content)) as arrays:
-        return [int(key) for key in arrays.files if key.isdigit()]
+def _run(footage: Footage, tasks: Sequence[_Task], progress: Progress | None) -> None:
+    """Take the long steps that go back in time, and then do all else in the source's order."""
+    if not tasks:
+        return
+    done, limit, total = 0, 0, sum(task.weight for task in tasks)
+
+    def report(frames: int) -> None:
+        nonlocal done
+        done = min(done + frames, limit)
+        if progress:
+            progress(done, total)
+
+    report(0)
+    for task in tasks:
+        _ = task.track._sampler  # while the features of the selections are at hand
+    back = sorted((task for task in tasks if task.goes_back), key=lambda task: -task.position)
+    ahead = sorted((task for task in tasks if not task.goes_back), key=lambda task: task.position)
+    for sweep in back, ahead:
+        _announce(footage, sweep)
+        for position, group in groupby(sweep, lambda task: task.position):
+            footage.move_to(position)
+            for task in group:
+                limit += task.weight - 1
+                task.track._do(task, partial(report, footage.grid.usual // 2))
+                limit += 1
+                report(task.weight)
+
+
+def _announce(footage: Footage, tasks: Iterable[_Task]) -> None:
+    grid = footage.grid
+    passed: set[int] = set()
+    filled: set[int] = set()
+    ends: set[int] = set()
+    for task in tasks:
+        leg, last = task.leg, task.frames[-1]
+        passed.update(list_frames(leg.before(last, grid.long), leg.move(last, grid.reach)))
+        filled.update(task.frames)
+        ends.update((task.frames.start, last))
+    footage.expect(passed, filled, ends)
+
+
+def _find_change(source: SourceAnalysis, frames: Sequence[int], images: Iterable[sam.Image]) -> Change:
+    detector, is_relit = TransitionDetector(), False
+    for frame, image in zip(frames, images, strict=True):
+        detector = detector.after(image[..., ::-1], source.seconds(frame), cut=False)
+        if detector.handover.content:
+            return "scene"
+        is_relit = is_relit or detector.change is not None
+    return "light" if is_relit else None

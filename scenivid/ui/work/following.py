@@ -34,22 +34,26 @@ def follow_object(values: Mapping[str, Any], meter: Meter) -> None:
     pieces.sort(key=lambda piece: max(piece.start - track.frame, track.frame - piece[-1]))
 
     progress = meter.begin("following")
+    # The way from a selection outside the range to the first piece can be most of the work.
+    weights = [max(track.count_missing(pieces[0]), len(pieces[0])), *map(len, pieces[1:])]
+    finished, whole = 0, sum(weights)
     covered: list[range] = []
     found: list[range] = []
 
     def report(done: int, total: int) -> None:
-        progress(sum(map(len, covered)) + len(piece) * done // total, len(frames))
+        progress(finished + weight * done // total, whole)
 
     def as_seconds(runs: list[range]) -> list[list[float]]:
         return [[round(source.seconds(frame), 6) for frame in (run.start, run.stop)] for run in runs]
 
-    for piece in pieces:
+    for piece, weight in zip(pieces, weights, strict=True):
         report(0, 1)
         found = _join([*found, *(span.frames for span in track.follow(piece, report))])
         covered = _join([*covered, piece])
+        finished += weight
         result = {"covered": as_seconds(covered)[0], "spans": as_seconds(found)}
         write_file(Path(values["folder"]) / RESULT, json.dumps(result))
-    progress(len(frames), len(frames))
+    progress(whole, whole)
     meter.end()
 
 
