@@ -1,4 +1,4 @@
-"""scenivid frame: export frames to paint over."""
+"""scenivid frame: export frames to paint over, or to check selections in."""
 
 from __future__ import annotations
 
@@ -31,17 +31,28 @@ EXAMPLES = (
     "scenivid frame examples/clip.mp4 sheet.png --sheet",
 )
 _HEADINGS = {
-    "Frames": "at suggest sheet start duration end order",
+    "Frames": "at object suggest sheet start duration end order",
     "Output": "inference-size lut tone-map overwrite",
     **LOGGING_HEADINGS,
 }
-_RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet": not_with("at")}
+_RULES = {
+    "at": not_with("suggest", "sheet"),
+    "suggest": not_with("at", "object"),
+    "sheet": not_with("at", "object"),
+}
 
 
 @click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES, SPAN_RULES))
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=OutputPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
+@click.option(
+    "--object",
+    multiple=True,
+    metavar="POINTS[@TIME]:ACTION",
+    help="Mark what this value of stylize selects, and add a scale in per cent; repeatable. Without --at, the"
+    " frame is that of the first.",
+)
 @click.option(
     "--suggest",
     type=click.IntRange(1, MAX_SUGGESTED),
@@ -86,9 +97,12 @@ def command(
     from scenivid.keyframes.frame import save_frame
     from scenivid.keyframes.suggest import suggest as suggest_frames
 
-    if (at is None) == (suggest is None and not sheet):
-        raise click.UsageError("choose a frame with --at TIME, or use --suggest N or --sheet")
+    if (at is None and not options["object"]) == (suggest is None and not sheet):
+        raise click.UsageError("choose a frame with --at TIME or --object, or use --suggest N or --sheet")
     settings = StylizeSettings(**options)
+    if settings.object:
+        _export_marked(source, at, output or Path(), settings, as_json)
+        return
     if sheet:
         _export_sheets(source, output or Path(), settings, suggest, as_json)
         return
@@ -117,6 +131,22 @@ def command(
         return
     for path, _ in exported:
         terminal.out(str(path))
+
+
+def _export_marked(source: Path, at: Time | None, output: Path, settings: Any, as_json: bool) -> None:
+    from scenivid.engine.objects.marks import save_marked_frame
+
+    with show_progress(source.name) as progress:
+        frame = save_marked_frame(source, at, output, settings, progress)
+    if as_json:
+        objects = [{"object": one.value, "colour": one.colour, "found": one.is_found} for one in frame.marks]
+        click.echo(
+            json.dumps({"frames": [{"file": str(frame.path), "time": float(frame.time)}], "objects": objects})
+        )
+        return
+    for mark in frame.marks:
+        terminal.say(f"{mark.value} is {mark.colour if mark.is_found else 'not found in this frame'}")
+    terminal.out(str(frame.path))
 
 
 def _export_sheets(source: Path, output: Path, settings: Any, count: int | None, as_json: bool) -> None:
