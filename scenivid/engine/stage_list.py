@@ -33,9 +33,12 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.objects.captions import ExcludeObjects, find_old_colours
 from scenivid.stages.objects.covering import CoverFaces
 from scenivid.stages.objects.masking import MaskInbetweens, MaskObjects
+from scenivid.stages.objects.matching import learn_colours
 from scenivid.stages.objects.outline import Outline
+from scenivid.stages.objects.painting import FitPaints
 from scenivid.stages.objects.placing import PlaceObjects
 from scenivid.stages.objects.things import Thing, spare_faces, unite
 from scenivid.stages.overlays.copying import Grade
@@ -78,12 +81,18 @@ def list_stages(
     failures = FailurePolicy(settings.reading.on_error, request.notes)
     workers = plan.workers
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
+    coloured = []
+    if things and plan.overlays:
+        coloured = learn_colours(things, host_overlays(request, plan), host_parser(request, plan))
+        stages.append(ExcludeObjects(coloured, workers))
     if things and plan.layered:
         stages.append(PlaceObjects(backend, things))
     if persons and (covering := [thing for thing in things if thing.action != "only"]):
         stages.append(CoverFaces(covering, partial(host_parser, request, plan), workers))
     if plan.layered:
         stages.append(FollowPrint(_face_finder(request, persons), plan.keeps_captions))
+    if plan.layered and any(thing.colour for thing in things):
+        stages.append(FitPaints(coloured, plan.format.inference_size, plan.keeps_captions, workers))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
@@ -119,7 +128,7 @@ def list_stages(
         masks = _object_masks(request, plan, backend, things)
         stages.append(MaskInbetweens(masks) if persons and plan.schedule.kind == "inbetweens" else masks)
     if plan.keeps_captions:
-        keep = KeepCaptions(backend, _overlay_grade(request), workers)
+        keep = KeepCaptions(backend, _overlay_grade(request), workers, partial(find_old_colours, coloured))
         reuses = plan.schedule.kind == "inbetweens"
         stages.append(KeepLateCaptions(keep, _content_reader(request, plan, persons)) if reuses else keep)
     if plan.schedule.kind == "twos":  # a held drawing holds its captions too

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 
@@ -25,13 +25,22 @@ _SMALLEST_FACE = 20
 
 
 @dataclass(frozen=True, eq=False)
+class PaintedThing:
+    """The paint of a thing in one frame."""
+
+    planes: Plane
+    """Its matte, and those of the parts and of the letters that keep their colours, at the inference size."""
+    colour: tuple[float, float, float]
+
+
+@dataclass(frozen=True, eq=False)
 class SelectedThings:
     """What `--object` has entered in a matte."""
 
     cels: Plane
     """1 on what is never skin, hair or sky. These planes are larger than the matte's own."""
-    paints: Mapping[int, tuple[Plane, tuple[float, float, float]]]
-    """The matte and the RGB of each painted thing, by its place among the run's."""
+    paints: Mapping[int, PaintedThing] = field(default_factory=dict)
+    """By each thing's place among the run's."""
 
 
 @dataclass(frozen=True, eq=False)

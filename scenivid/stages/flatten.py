@@ -22,7 +22,7 @@ from scenivid.anime.drawing.history import (
 )
 from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.lettering import restore_print
-from scenivid.anime.drawing.objects import ObjectPaint
+from scenivid.anime.drawing.objects import ObjectPaint, Print, paint_objects
 from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, resize_to
@@ -181,7 +181,7 @@ class _Fill(Stage):
     name: str = "fill"
     provides = "drawing"
     needs = ("stable surfaces",)
-    uses = ("print",)
+    uses = ("print", "object paints")
 
     def __call__(self, part: Part) -> Part:
         if part.analysis is None:
@@ -191,25 +191,28 @@ class _Fill(Stage):
         alpha = getattr(part.source, "opacity", None)
         if alpha is not None:
             alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
-        objects = self._list_paints(part)
-        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha, part.paints, objects)
+        options = self.plan.options
+        drawing = draw(part.analysis, part.light, options, size, alpha, part.paints)
+        lettering = None
         if (printed := self._upload([one.printed for one in part.mattes])) is not None:
             source, layers = self.backend.source_luma(part), Layers.of(part.analysis.surfaces.mattes)
             chroma = part.analysis.drawing.chroma
-            drawing = restore_print(drawing, chroma, source, printed, layers, self.plan.options.scale)
+            drawing = restore_print(drawing, chroma, source, printed, layers, options.scale)
+            lettering = Print(source, printed)
+        drawing = paint_objects(drawing, part.analysis, self._list_paints(part), lettering, options.amount)
         drawn: Part = self.backend.with_drawing(replace(part, analysis=None, paints=None), drawing)
         return drawn
 
     def _list_paints(self, part: Part) -> list[ObjectPaint]:
         frames = [one.selected.paints if one.selected else {} for one in part.mattes]
-        colours = {number: colour for paints in frames for number, (_, colour) in paints.items()}
-        return [
-            ObjectPaint(
-                self._upload([paints[number][0] if number in paints else None for paints in frames]),
-                self.backend.upload([np.array(colour, np.float32)[:, None, None]] * len(frames)),
-            )
-            for number, colour in sorted(colours.items())
-        ]
+        colours = {number: one.colour for paints in frames for number, one in paints.items()}
+        listed = []
+        for number, colour in sorted(colours.items()):
+            absent = 0 * next(paints[number].planes for paints in frames if number in paints)
+            planes = self.backend.upload([one[number].planes if number in one else absent for one in frames])
+            rgb = self.backend.upload([np.array(colour, np.float32)[:, None, None]] * len(frames))
+            listed.append(ObjectPaint(planes, rgb))
+        return listed
 
     def _upload(self, planes: Sequence[Plane | None]) -> Any:
         """A plane for each frame, in which None stands for zeros; None if all are that."""

@@ -31,7 +31,7 @@ Product = (
     Literal["analysis", "step motion", "matte", "overlays", "headroom", "persons", "light", "content"]
     | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
     | Literal["result", "corrected", "composited", "gaps", "captions", "holds", "cutout"]
-    | Literal["objects", "object covers", "object masks", "print"]
+    | Literal["objects", "object covers", "object overlays", "object paints", "object masks", "print"]
 )
 """What a stage adds to a part."""
 

@@ -7,7 +7,6 @@ keeps its own colour, so a gap in a line can't erase an object.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from scenivid.anime.drawing.colours import HUE_FLARE, Drawing, Hue, Reduced, to_lightness, to_luma
@@ -15,7 +14,6 @@ from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.figures import FigureLight
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.lighting import relight
-from scenivid.anime.drawing.objects import ObjectPaint, paint_object
 from scenivid.anime.drawing.paints import Paints, Tone, repaint
 from scenivid.anime.drawing.shadows import NEAR_WHITE
 from scenivid.anime.drawing.surfaces import Surfaces
@@ -77,25 +75,27 @@ def fill(
     figures: FigureLight,
     amount: float,
     paints: Paints | None,
-    objects: Sequence[ObjectPaint] = (),
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
+    layers = Layers.of(surfaces.mattes)
+    luma, surfaces, edge = flatten_luma(drawing.luma, surfaces, amount)
+    hue, shadow = _flatten_hue(image.hue, surfaces, edge, layers, amount)
+    tone = Tone(*relight(luma, hue, shadow, layers, light, amount, figures))
+    if paints is not None:
+        tone = repaint(Tone(luma, hue), tone, surfaces, paints, light, amount)
+    before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
+    return tone.luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, tone.hue, before, tone.luma)
+
+
+def flatten_luma(luma: Field, surfaces: Surfaces, amount: float) -> tuple[Field, Surfaces, Field]:
+    """Return the flat luma, the surfaces with the depth that their shadows get, and the first one's edge."""
     layers = Layers.of(surfaces.mattes)
     slope = squared_slope(surfaces.shadow)
     edges, tolerance = _shadow_edges(surfaces, slope, coarse_blur(slope, _SLOPE_WINDOW), layers)
     if layers.present:
         surfaces = replace(surfaces, depth=_fade_faint_shadows(surfaces, layers))
-    luma = _flatten_luma(
-        drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
-    )
-    hue, shadow = _flatten_hue(image.hue, surfaces, edges[0], layers, amount)
-    tone = Tone(*relight(luma, hue, shadow, layers, light, amount, figures))
-    if paints is not None:
-        tone = repaint(Tone(luma, hue), tone, surfaces, paints, light, amount)
-    for paint in objects:
-        tone = paint_object(luma, tone, image, surfaces, paint, amount)
-    before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
-    return tone.luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, tone.hue, before, tone.luma)
+    flat = _flatten_luma(luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount)
+    return flat, surfaces, edges[0]
 
 
 def _fade_faint_shadows(surfaces: Surfaces, layers: Layers) -> Field:

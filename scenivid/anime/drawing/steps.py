@@ -14,7 +14,6 @@ from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
 from scenivid.anime.drawing.likeness import Heads, keep_features, keep_heads, spare_indistinct
-from scenivid.anime.drawing.objects import ObjectPaint
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.anime.drawing.pencil import find_pencil_lines
@@ -122,7 +121,6 @@ def draw(
     size: Sequence[int],
     alpha: Field | None = None,
     paints: Paints | None = None,
-    objects: Sequence[ObjectPaint] = (),
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`.
 
@@ -131,9 +129,7 @@ def draw(
     surfaces = analysis.surfaces
     skin = None if paints is None else (paints.skin.opacity, paints.skin.colour)
     figures = FigureLight.of(surfaces.figures, analysis.people, skin)
-    luma, chroma = fill(
-        analysis.drawing, analysis.image, surfaces, light, figures, options.amount, paints, objects
-    )
+    luma, chroma = fill(analysis.drawing, analysis.image, surfaces, light, figures, options.amount, paints)
     strokes = draw_strokes(analysis.drawing.line, surfaces.pen, options.pen_width, size, analysis.pencil)
     is_upscaled = size[0] > luma.shape[-2]  # upscaling sharpens too
     if analysis.pencil is not None and not is_upscaled:

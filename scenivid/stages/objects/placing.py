@@ -1,4 +1,4 @@
-"""Enters the selected things in the matte, from which the drawing takes their cels, paints and outlines."""
+"""Enters the selected things in the matte, from which the drawing takes their cels."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.fields import resize_to
-from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte, SelectedThings
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part
-from scenivid.stages.objects.things import UNDER_OUTLINE, Thing
+from scenivid.stages.objects.things import Thing
 from scenivid.stages.pipeline import Stage
 
 _WORN = (0.3, 0.7)
@@ -51,13 +51,10 @@ class PlaceObjects(Stage):
         if not (found := {thing: plane for thing, plane in planes if plane is not None}):
             return matte
         cels, people = 0 * next(iter(found.values())), matte.people
-        paints = {}
         for thing, plane in found.items():
             if thing.action != "keep":
                 cels = np.maximum(cels, plane)
                 people = _decide_people(people, resize(plane, matte.size))
-            if thing.colour is not None:
-                paints[self.things.index(thing)] = cv.dilate(plane, UNDER_OUTLINE), thing.colour
         small = resize(cels, matte.size)
         return replace(
             matte,
@@ -65,7 +62,7 @@ class PlaceObjects(Stage):
             people=people,
             skin=matte.skin * (1 - small),
             hair=matte.hair * (1 - small),
-            selected=SelectedThings(cels, paints),
+            selected=SelectedThings(cels),
         )
 
 

@@ -27,7 +27,7 @@ _COVERED = 0.7
 _OWN = 0.95
 """The share of a selection whose colours count as the thing's. The rarest may be a finger's."""
 UNDER_OUTLINE = square_kernel(1)
-"""A matte's error, which the outline hides. A kept thing shrinks by it, and a paint spreads by it."""
+"""A matte's error, which the outline hides. A kept thing shrinks by it."""
 
 
 @dataclass(frozen=True, eq=False)

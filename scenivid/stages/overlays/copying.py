@@ -26,6 +26,7 @@ from scenivid.stages.formats import convert_layout
 from scenivid.stages.overlays.faces import map_features, map_protection
 from scenivid.stages.overlays.inks import FaceRegion
 from scenivid.stages.overlays.letters import redraw_overlays
+from scenivid.stages.overlays.repainted import OldColours, replace_background
 from scenivid.stages.overlays.tracking import Overlays
 from scenivid.video.yuv import rgb_to_stored
 
@@ -60,6 +61,7 @@ def copy_overlays(
     overlays: Overlays,
     faces: Sequence[HeadPlace] = (),
     grade: Grade | None = None,
+    old_colours: OldColours | None = None,
 ) -> Clip | StoredClip:
     """Return the result of one frame with its overlays.
 
@@ -67,6 +69,7 @@ def copy_overlays(
         overlays: their opacity isn't all 0.
         faces: those that are drawn.
         grade: is applied to what isn't certainly an overlay.
+        old_colours: those that `--object` has painted over.
     """
     canvas, filmed = Canvas.of(result), read_like(source, result)
     if (protected := map_protection(faces, overlays)) is not None:
@@ -76,7 +79,7 @@ def copy_overlays(
             shown.mix(filmed, np.divide(overlays.certain, 255, dtype=np.float32))
         _redraw_strokes(canvas, shown, overlays.opacity, protected, faces)
     for band in RowBand.around_each(overlays.opacity, canvas.size[0]):
-        _copy_band(band, canvas, filmed, overlays, protected, grade)
+        _copy_band(band, canvas, filmed, overlays, protected, grade, old_colours)
     return canvas.as_clip(result)
 
 
@@ -87,6 +90,7 @@ def _copy_band(
     overlays: Overlays,
     protected: Plane | None,
     grade: Grade | None,
+    old_colours: OldColours | None,
 ) -> None:
     opacity = band.crop(overlays.opacity) / np.float32(255)
     share = opacity if protected is None else opacity * (1 - band.crop(protected))
@@ -95,13 +99,40 @@ def _copy_band(
     if grade is not None:
         shown = filmed.copy()
         grade(shown)
+    certain = band.crop(overlays.certain) / np.float32(255)
+    if old_colours is not None and (matte := band.crop(old_colours.matte)).any():
+        in_band = OldColours(matte, [band.crop(one) for one in old_colours.areas])
+        is_painted = _copy_onto_paint(drawn, _ungrade(shown, filmed, certain), opacity, share, in_band)
+        share = share * (1 - is_painted)
     rim = np.zeros((1, 1), np.float32)
     if overlays.on_card is None:
         rim, needed = _recolour_rim(shown, filmed, drawn, opacity)
         share = share * needed
     if grade is not None:
-        shown.mix(filmed, resize(band.crop(overlays.certain) / np.float32(255), shown.size) * (1 - rim))
+        shown.mix(filmed, resize(certain, shown.size) * (1 - rim))
     drawn.mix(shown, share)
+
+
+def _ungrade(graded: Canvas, filmed: Canvas, certain: Plane) -> Canvas:
+    """A copy in which only what isn't certainly an overlay has the colour grade."""
+    shown = graded.copy()
+    shown.mix(filmed, certain)
+    return shown
+
+
+def _copy_onto_paint(
+    drawn: Canvas, shown: Canvas, opacity: Plane, share: Plane, old_colours: OldColours
+) -> Plane:
+    """Copy the overlays on and beside painted things, and return where that is, at the size of `opacity`."""
+    source, result = (np.array(_read_planes(one, one.size)) for one in (shown, drawn))
+    if (repainted := replace_background(source, result, opacity, old_colours)) is None:
+        return np.zeros_like(opacity)
+    for plane, new in zip((shown.luma, *shown.chroma), repainted.image, strict=True):
+        plane[:] = resize(new, plane.shape)
+    is_painted = resize(repainted.is_painted, opacity.shape)
+    needed = cv.dilate(resize(repainted.strokes, opacity.shape), _OUTLINES)
+    drawn.mix(shown, share * needed * is_painted)
+    return is_painted
 
 
 def read_like(source: Clip | StoredClip, result: Clip | StoredClip) -> Canvas:

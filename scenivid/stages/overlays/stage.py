@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -20,6 +21,7 @@ from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.overlays.cards import add_card, is_plain
 from scenivid.stages.overlays.copying import Grade, copy_overlays
 from scenivid.stages.overlays.faces import find_faces
+from scenivid.stages.overlays.repainted import OldColours
 from scenivid.stages.overlays.tracking import Overlays, OverlayTrack, carry_overlays, track_overlays
 from scenivid.stages.pipeline import Stage, Step
 
@@ -102,6 +104,8 @@ class KeepCaptions(Stage):
     backend: Backend[Any]
     grade: Grade | None = None
     workers: int = 1
+    find_old_colours: Callable[[Clip | StoredClip, tuple[int, int]], OldColours | None] | None = None
+    """Maps the colours of a frame that `--object` has painted over, at a height and width."""
     name = "captions"
     provides = "captions"
     needs = ("result", "overlays")
@@ -116,7 +120,8 @@ class KeepCaptions(Stage):
             if overlays and overlays.opacity.any():
                 source = part.source.part(index, index + 1)
                 faces = overlays.faces + find_own_faces(part, index)
-                frames[index] = copy_overlays(source, frames[index], overlays, faces, self.grade)
+                painted = self.find_old_colours(source, overlays.size) if self.find_old_colours else None
+                frames[index] = copy_overlays(source, frames[index], overlays, faces, self.grade, painted)
         return replace(part, result=join_frames(part.result, frames))
 
 

@@ -85,6 +85,11 @@ class Overlays:
     has_new_face: bool = False
     """Whether one of those is new since the last drawing."""
 
+    @property
+    def size(self) -> tuple[int, int]:
+        """Height and width of the planes."""
+        return self.opacity.shape[0], self.opacity.shape[1]
+
     def surround_fixed(self) -> Grey | None:
         """`fixed` with the lines that a style draws around it; None if it is empty."""
         return cv.dilate(self.fixed, _OUTLINES) if self.fixed.any() else None
