@@ -83,4 +83,4 @@ def fit_matte(matte: Plane, image: Image) -> Grey:
 
 
 def _to_planes(image: Image) -> Plane:
-    return np.stack(cv.split(image)) * np.float32(1 / 255)
+    return np.asarray(np.stack(cv.split(image)) * np.float32(1 / 255))

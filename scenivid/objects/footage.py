@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import pairwise
-from typing import cast
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -106,7 +106,8 @@ class Footage:
     def small(self, frame: int) -> Image:
         """A frame at `small_size`."""
         if frame not in self._small:
-            self._small[frame] = cast(Image, resize(self.peek(frame), self.small_size))
+            image: Any = self.peek(frame) if self._is_searched(frame) else self.image(frame)
+            self._small[frame] = cast(Image, resize(image, self.small_size))
         return self._small[frame]
 
     def carry(self, matte: Plane, source: int, target: int) -> Carried:

@@ -83,7 +83,7 @@ def compare_colours(one: Plane, other: Plane) -> float:
 
 
 def measure_iou(one: Mask, other: Mask) -> float:
-    return np.count_nonzero(one & other) / max(np.count_nonzero(one | other), 1)
+    return int(np.count_nonzero(one & other)) / max(int(np.count_nonzero(one | other)), 1)
 
 
 def overlaps(back: Carried, earlier: Mask) -> bool:

@@ -271,7 +271,7 @@ def _resize_window(window: _Window, size: Sequence[int], cells: int) -> _Window:
 def _crop(tokens: torch.Tensor, window: _Window, cells: int) -> torch.Tensor:
     """Cut a window out of square features of any level, [h * w, 1, c]."""
     scale = isqrt(len(tokens)) // cells
-    return tokens.unflatten(0, (cells, scale, cells, scale))[window[0], :, window[1]].flatten(0, 3)
+    return tokens.reshape(cells, scale, cells, scale, 1, -1)[window[0], :, window[1]].flatten(0, 3)
 
 
 def _crop_memory(memory: Memory, window: _Window, cells: int) -> Memory:

@@ -102,7 +102,7 @@ class Sampler:
         """It is called before each sample that takes time."""
         self._sam, self._store, self._find_change = sam, store, find_change
         self._target = Target(sam, footage, frame, matte > 127)
-        small = cast(Grey, resize(matte, footage.small_size))
+        small = cast(Grey, resize(cast(Plane, matte), footage.small_size))
         self._selected = Sample(frame, small, memory=self._target.memory)
         self._recall = lru_cache(_KEPT_SAMPLES)(self._load_or_step)
         self._search = lru_cache(_KEPT_SAMPLES)(self._search_anew)
@@ -187,7 +187,7 @@ class Sampler:
         if not sample.is_recognized or guide.rival is not None:
             return False
         seen = [one for one in (guide, sample) if one.matte is not None]
-        areas = [np.count_nonzero(one.mask) for one in seen]
+        areas = [int(np.count_nonzero(one.mask)) for one in seen]
         return max(areas) <= _MOST_GROWTH * min(areas) and not any(map(self._has_look_alike, seen))
 
     def _is_traced(self, guide: Sample, sample: Sample, back: Carried) -> bool:

@@ -108,6 +108,14 @@ def test_planning_looks_at_each_frame_only_a_few_times(half_minute, monkeypatch,
     assert counts[1] < 2.4 * counts[0]
 
 
+def test_the_search_for_a_dissolve_reads_no_frames_one_by_one(tmp_path, model, monkeypatch):
+    video = make_video(tmp_path / "in.mkv", [(230, lambda _: [(60, 50, RED)])])
+    monkeypatch.setattr("scenivid.objects.sampling._STEADY_COLOURS", 2)  # it searches at every step
+    reads = count_calls(monkeypatch, ObjectPicker, "read")
+    assert covers(open_tracks(video, point_at(60, 50, 0))[0].matte(229), 60, 50)
+    assert len(reads) <= 1 + 4  # the selection, and each long step
+
+
 def test_twins_that_change_places_within_a_long_step_are_not_confused(tmp_path, model):
     def place(index, side):
         angle = np.pi * (min(index / 72, 1) + side)

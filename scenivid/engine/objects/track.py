@@ -229,7 +229,8 @@ def _announce(footage: Footage, tasks: Iterable[_Task]) -> None:
     ends: set[int] = set()
     for task in tasks:
         leg, last = task.leg, task.frames[-1]
-        passed.update(list_frames(leg.before(last, grid.long), leg.move(last, grid.reach)))
+        first = leg.move(leg.before(last, grid.long), -grid.medium)
+        passed.update(list_frames(first, leg.move(last, grid.reach)))
         filled.update(task.frames)
         ends.update((task.frames.start, last))
     footage.expect(passed, filled, ends)
