@@ -199,7 +199,8 @@ class Sampler:
         if measure_iou(back.matte > 0.5, guide.mask) < _TRACED:
             return False
         colours, matte = self._measure_colours(sample), sample.mask.astype(np.float32)
-        for frame in list_frames(sample.frame, guide.frame)[usual:-1:usual]:
+        # The nearest sample is left out, because carrying to it would read every frame.
+        for frame in list_frames(sample.frame, guide.frame)[2 * usual : -1 : usual]:
             mask = footage.carry(matte, sample.frame, frame).matte > 0.5
             if compare_colours(colours, measure_colours(footage.small(frame), mask)) < SAME_COLOURS:
                 return False
