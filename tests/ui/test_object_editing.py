@@ -28,6 +28,10 @@ IS_CLEAR_FROM = """x => {
     const { data } = copy.getImageData(0, 0, 20, 1), alpha = at => data[4 * Math.round(20 * at) + 3];
     return alpha(x - 0.1) > 0 && alpha(x + 0.05) === 0;
 }"""
+TILES_DIFFER = """() => {
+    const [one, other] = document.querySelectorAll(".cast canvas[data-ready]");
+    return other && one.toDataURL() !== other.toDataURL();
+}"""
 LIST_COVERED = """() => [...document.querySelectorAll(".object-panel :is(button, .chip), header button")]
     .filter(control => {
         const { x, y, width, height } = control.getBoundingClientRect();
@@ -130,6 +134,7 @@ def test_a_click_outside_the_selection_begins_a_new_thing_unless_it_is_to_be_add
     bring(page, clip)
     open_objects(page)
     click_at(page, 0.7)
+    page.locator(".cast canvas[data-ready]").wait_for()
     page.get_by_role("radio", name="Add").check()
     page.get_by_role("button", name="Done").click()
     open_objects(page)
@@ -137,6 +142,7 @@ def test_a_click_outside_the_selection_begins_a_new_thing_unless_it_is_to_be_add
     click_at(page, 0.4)
     page.get_by_label("#c0392b").check()
     assert list_objects(page) == [([70], "keep"), ([40], "colour=#c0392b")]
+    until(page, TILES_DIFFER)
     click_at(page, 0.5)
     page.get_by_role("radio", name="Add").check()
     click_at(page, 0.2)

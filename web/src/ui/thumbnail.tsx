@@ -73,7 +73,7 @@ export function Thumbnail({
     subject = of ?? source.value;
   const at = face?.at ?? (subject ? timeOf(frame ?? restingFrame.value, subject) : 0);
   const id = subject?.id ?? stream.value?.id;
-  const key = JSON.stringify([id, at, options, options && revision.value]);
+  const key = JSON.stringify([id, at, face?.x, face?.y, options, options && revision.value]);
   /** The source for which an attempt has ended, even in failure. */
   const settled = useSignal<string | undefined>(undefined);
   const isWaiting = id !== undefined && settled.value !== id;
