@@ -4,6 +4,7 @@
 
 The figures are processor time with start-up. The first render and the trial of three frames are divided by
 those of CHECKOUT, and the other renders by the first. The second must have the bytes of the first.
+Run `scenivid weights fetch faces` in both checkouts first, since 2.1 has its scene model in another folder.
 With `--interfaces`, a first render and one with another hair colour are timed in Python and the HTTP API.
 """
 
