@@ -55,7 +55,7 @@ def measure_clip(clip: Path, out: Path, before: Path) -> list[float]:
 
 def measure_interfaces(clip: Path, out: Path) -> list[float]:
     """The seconds of a first render and the ratio of the next, for Python and for the HTTP API."""
-    values = []
+    values: list[float] = []
     for interface in through_python, through_api:
         forget_source(clip)
         with TemporaryDirectory(dir=out) as folder, interface(Path(copy(clip, folder)), "anime") as render:
