@@ -101,7 +101,8 @@ class Sam:
         pixels = ((square / 255 - _MEAN) / _DEVIATION).astype(np.float32)
         with torch.inference_mode(), self._autocast():
             output = self._model.get_image_features(self._upload(pixels).permute(2, 0, 1)[None])
-        return {"vision_feats": output.fpn_hidden_states, "vision_pos_embeds": output.fpn_position_encoding}
+        positions = output.fpn_position_encoding[-1:]  # those of the finer levels are large, and unused
+        return {"vision_feats": output.fpn_hidden_states, "vision_pos_embeds": positions}
 
     def propose(self, features: Features, points: Sequence[Point], box: Box | None) -> list[Guess]:
         """The three readings of a prompt, from a detail to a whole, and the one for an unambiguous prompt."""
