@@ -284,4 +284,4 @@ def test_cuda_keeps_and_paints_the_same_things(video, model, monkeypatch):
         )
     assert np.abs(result[3] - FRAMES[3])[core(REDS[3])].max() <= 1
     assert np.abs(np.median(result[3][core((90, 70))], 0) - (32, 192, 64)).max() < 25
-    assert model.encoded >= 16
+    assert 8 <= model.encoded < 16  # every frame of the shot, but not once for each thing
