@@ -61,7 +61,7 @@ def surveyed(monkeypatch):
     survey_frames = Surveyor._survey_frames
 
     def record(surveyor, deadline):
-        names.append(surveyor._source.info.path.name)
+        names.append(surveyor._info.path.name)
         return survey_frames(surveyor, deadline)
 
     monkeypatch.setattr(Surveyor, "_survey_frames", record)

@@ -192,7 +192,8 @@ def test_a_kept_thing_is_whole_and_outlined_and_slips_uncover_nothing(render, mo
 def test_a_matte_of_only_that_loses_a_part_of_its_face_uncovers_nothing(render, person):
     image = PEOPLE[person][0]
     holes = [slip == 0 for slip in SLIPS.values()]
-    for frame in render(image, [follow("only", *holes, roles=(0,))], count=8):
+    thing = follow("only", *holes, roles=(0,), selected=(image, np.float32(EVERYTHING)))
+    for frame in render(image, [thing], count=8):
         assert share_filmed(frame, image, FACE) < 0.02
 
 
@@ -203,7 +204,8 @@ def test_a_drawn_thing_covers_the_drawn_face(render, monkeypatch):
         cel.fill(np.array([(-2, -2), (2, -2), (2, 2), (-2, 2)]), (0, 1, 0))
 
     monkeypatch.setattr("scenivid.effects.people.layer.Faces._draw", scribble)
-    (frame,) = render(add_bottle(LIGHT), [follow("draw", BOTTLE)])
+    image = add_bottle(LIGHT)
+    (frame,) = render(image, [follow("draw", BOTTLE, selected=(image, np.float32(BOTTLE)))])
     is_green = frame[..., 1] > frame[..., 2] + 100
     assert is_green[FACE & shrink(~BOTTLE, 4)].all() and not is_green[shrink(BOTTLE, 2)].any()
 
