@@ -6,7 +6,7 @@ import logging
 from dataclasses import replace
 from pathlib import Path
 
-from scenivid.engine.analysis.cuts import SourceCuts
+from scenivid.engine.analysis.cuts import SEARCH_FRAMES, SourceCuts
 from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.engine.settings import StylizeSettings, shot_entries
 from scenivid.engine.shots.entries import ShotEntry, errors_at, locate_entries
@@ -19,8 +19,6 @@ from scenivid.machine.times import FrameCount
 from scenivid.video.frame_clock import FrameClock
 from scenivid.video.open import open_video
 
-_SEARCHED_FRAMES = 250
-"""Frames that are searched for a cut at a time, so that a long source isn't read to its end."""
 _log = logging.getLogger(__name__)
 
 
@@ -80,11 +78,8 @@ def _track(
 
 def _find_shot(cuts: SourceCuts, frame: int, count: int) -> range:
     """The frames of the shot that contains one, in a source with `count` frames."""
-    earlier = (
-        cuts.between(max(last - _SEARCHED_FRAMES, 0), last) for last in range(frame, 0, -_SEARCHED_FRAMES)
-    )
     later = (
-        cuts.between(first, min(first + _SEARCHED_FRAMES, count - 1))
-        for first in range(frame, count, _SEARCHED_FRAMES)
+        cuts.between(first, min(first + SEARCH_FRAMES, count - 1))
+        for first in range(frame, count, SEARCH_FRAMES)
     )
-    return range(next(filter(None, earlier), [0])[-1], next(filter(None, later), [count])[0])
+    return range(cuts.find_start(frame), next(filter(None, later), [count])[0])

@@ -28,6 +28,8 @@ from scenivid.video.random_access import SEEK_DISTANCE, frame_index_at
 from scenivid.video.reading.reader import thumbnail_info, thumbnail_size
 from scenivid.video.sampling import read_frames
 
+SEARCH_FRAMES = 250
+"""Frames that are searched for a shot's ends at a time, so that a long source isn't read whole."""
 _UNKNOWN, _NO_CUT, _CUT = range(3)
 """What is known about a frame. One that can't be decoded stays unknown."""
 _WARM_UP = 12
@@ -66,6 +68,13 @@ class SourceCuts:
         """The frames after `first` and up to `last` that begin a shot."""
         with closing(self):
             return [frame for frame in range(first + 1, last + 1) if self._is_cut(frame)]
+
+    def find_start(self, frame: int, earliest: int = 0) -> int:
+        """The first frame of this one's shot, or `earliest` if that is later."""
+        for last in range(frame, earliest, -SEARCH_FRAMES):
+            if found := self.between(max(last - SEARCH_FRAMES, earliest), last):
+                return found[-1]
+        return earliest
 
     def separate(self, first: int, last: int, deadline: float = inf) -> bool:
         """Whether a cut follows `first`, up to `last`; also true once `time.monotonic` passes `deadline`."""

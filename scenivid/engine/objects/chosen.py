@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import threading
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction
@@ -42,7 +41,6 @@ class ObjectTracks:
         self._source = self._picker.source
         self._tracks: dict[Selection, ObjectTrack] = {}
         self._contains_face: dict[ObjectTrack, bool] = {}
-        self._lock = threading.Lock()
 
     def list_things(self, has_cels: bool) -> list[Thing]:
         """Make each selection, so that a wrong one is reported before the first frame.
@@ -141,8 +139,7 @@ class ObjectTracks:
         return range(max(frames.start, window.start), min(frames.stop, window.stop))
 
     def _read(self, track: ObjectTrack, pts: Fraction) -> Plane | None:
-        with self._lock:  # the tracks share the search for cuts
-            matte = track.matte(self._source.index_of(pts))
+        matte = track.matte(self._source.index_of(pts))
         return None if matte is None else read_opacity(matte)
 
 

@@ -9,11 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from scenivid.engine.analysis.cuts import SEARCH_FRAMES
 from scenivid.engine.analysis.source import SourceAnalysis
 from scenivid.objects.grid import Grid, Leg, list_frames
-
-_SCAN_FRAMES = 250
-"""The step in which the start of a shot is searched."""
 
 
 @dataclass(frozen=True)
@@ -63,7 +61,7 @@ class Stretches:
 
     def _find_origin(self, frame: int) -> int:
         known, origin = self._last
-        if abs(frame - known) > _SCAN_FRAMES or self._source.cuts.separate(*sorted((known, frame))):
+        if abs(frame - known) > SEARCH_FRAMES or self._source.cuts.separate(*sorted((known, frame))):
             origin = self._search_origin(frame)
         self._last = frame, origin
         return origin
@@ -73,8 +71,4 @@ class Stretches:
         cuts = self._source.cuts
         if frame < self._selected and not cuts.separate(frame, self._selected):
             return self._selected
-        earliest = self._selected if frame >= self._selected else 0
-        for last in range(frame, earliest, -_SCAN_FRAMES):
-            if found := cuts.between(max(last - _SCAN_FRAMES, earliest), last):
-                return found[-1]
-        return earliest
+        return cuts.find_start(frame, self._selected if frame >= self._selected else 0)
