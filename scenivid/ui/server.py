@@ -59,7 +59,7 @@ class ServerSettings:
 def build_app(service: UiService, settings: ServerSettings) -> Any:
     """Build the ASGI application."""
     from fastapi import FastAPI
-    from starlette.responses import FileResponse
+    from starlette.responses import FileResponse, JSONResponse
     from starlette.staticfiles import StaticFiles
 
     from scenivid.ui.access import AccessControl, address_key, cookie_suffix
@@ -67,7 +67,8 @@ def build_app(service: UiService, settings: ServerSettings) -> Any:
 
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
-    app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
+    app = FastAPI(title="scenivid", openapi_url=None)  # with one, it adds pages that load from a CDN
+    app.get("/api/openapi.json", include_in_schema=False)(lambda: JSONResponse(app.openapi()))
     key = None if settings.no_key else address_key(service.storage.home)
     add_api(app, service, settings.host, key if settings.is_exposed else None)
     app.mount("/scenivid", StaticFiles(directory=_STATIC))
