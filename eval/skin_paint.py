@@ -32,6 +32,13 @@ def is_marked(rgb: np.ndarray) -> np.ndarray:
     return np.asarray(green < _MOST_GREEN * np.minimum(red, blue))
 
 
+def render_marked(source: Path, result: Path, duration: str, tree: Path) -> None:
+    """Render the beginning of a video with magenta skin, unless the result exists."""
+    if not result.exists():
+        options = "--character", _MARKER, "--duration", duration
+        stylize("anime", "standard", tree, options).used(source.resolve(), result)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path)
@@ -44,12 +51,8 @@ def main() -> None:
     for region in regions:
         video = region["video"]
         result = args.out.resolve() / f"{Path(video).name}.mp4"
-        if not result.exists():
-            duration = max(one["at"] for one in regions if one["video"] == video) + _AFTER_S
-            options = "--character", _MARKER, "--duration", str(duration)
-            stylize("anime", "standard", args.tree, options).used(
-                args.data.resolve() / f"{video}.mp4", result
-            )
+        duration = max(one["at"] for one in regions if one["video"] == video) + _AFTER_S
+        render_marked(args.data / f"{video}.mp4", result, str(duration), args.tree)
         marked = is_marked(read_still(result, region["at"]))
         outline = np.array(region["outline"], np.int32).reshape(-1, 2)
         pixels[region["kind"]].append(

@@ -56,6 +56,8 @@ class CharacterChoices:
     glasses: Glasses | None = None
     lips: Rgb | Literal["none"] | None = None
     """The colour of lipstick, or "none" for bare lips."""
+    frames: Rgb | None = None
+    """The colour of the glasses, if the person wears any."""
 
     @classmethod
     def parse(cls, text: str) -> CharacterChoices:

@@ -157,7 +157,9 @@ def survey_with(members: Members, people: SourcePeople) -> Survey:
         seen = {trait: one for trait, one in shown.items() if one is not None}
         portrait = max(views, key=weigh_view)
         worn = {trait: one.expect(portrait.pts_s) for trait, one in seen.items()}
-        roster[index] = replace(roster[index], accessories=character.accessories)
+        if character.accessories and (filmed := roster[index].accessories):  # glasses may be left at home
+            accessories = replace(filmed, beard=character.accessories.beard)
+            roster[index] = replace(roster[index], accessories=accessories)
         roles[index] = wear_looks(character.role, seen, worn)
         looks[index] = {trait: one for trait, one in seen.items() if len(set(one.indices)) > 1}
     return Survey(tuple(roster), tuple(roles), own.portraits, looks, tuple(groups))

@@ -25,12 +25,11 @@ from scenivid.imaging.fields import average_areas
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
-from scenivid.imaging.trees import average_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.appearance import CUES, Appearance
 from scenivid.perception.faces.colours import colour_estimator
 from scenivid.perception.faces.facial_hair import FacialHair, average_facial_hair, update_facial_hair
-from scenivid.perception.faces.glasses import Rims, update_rims
+from scenivid.perception.faces.glasses import PLAIN_RIMS, Rims, average_rims, update_rims
 from scenivid.perception.faces.look_cues import TRAITS, read_cues
 from scenivid.perception.faces.roster import RosterEntry, group_views, match_person
 from scenivid.perception.faces.traits import FaceTraits, average_traits, rate_view
@@ -140,7 +139,7 @@ class Survey:
         return replace(self, roster=roster, roles=(*self.roles, NO_ROLE)), len(self.roles)
 
     def describe(self, index: int, has_paints: bool) -> CharacterChoices:
-        """The choices that draw a person much as their role does. Glasses are left to each shot."""
+        """The choices that draw a person much as their role does. Glasses may be taken off."""
         role = self.roles[index]
         worn = self.roster[index].accessories
         assert role.complexion is not None and worn is not None
@@ -171,7 +170,8 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
         shapes = None
         if seen.traits is not None:
             facial_hair = update_facial_hair(None, head, has_mesh, None, 0.0)
-            shapes = seen.traits, facial_hair, update_rims(None, head, 0.0)
+            rims = update_rims(None, head, 0.0) if person.accessories.may_wear_glasses else PLAIN_RIMS
+            shapes = seen.traits, facial_hair, rims
         colours = frame.add_lit_skin(filmed, person, people.persons).estimate_colours(colour_estimator())
         place = person.place
         to_border = (np.minimum(place.centre, 1 - place.centre) / place.unit).min()
@@ -182,7 +182,7 @@ def view_faces(models: PeopleModels, people: People, frame: SourceFrame, time_s:
             quality=has_mesh * rate_view(head) * ramp(head.face.unit, *_LARGE) * ramp(to_border, *_WHOLE),
             is_confirmed=has_mesh or seen.visibility.shows_eye,
             colours=ColourView(filmed.filmed, colours, frame.light, filmed.hair_shows),
-            accessories=person.accessories,
+            accessories=replace(person.accessories, time_s=float(frame.clip.pts[0])),
             shapes=shapes,
             setting=average_areas(frame.coarse, _SETTING_SIZE),
             covered=filmed.covered,
@@ -310,11 +310,11 @@ def _average(views: Sequence[FaceView]) -> Role:
     traits, facial_hair, rims = zip(*(view.shapes for view in shaped if view.shapes), strict=True)
     weights = np.array([weigh_view(view) for view in shaped])
     worn = [(view.accessories.evidence + _POOR) * view.accessories.views for view in shaped]
-    bearded, bespectacled, _ = np.transpose(worn)
+    bearded, bespectacled, darkness = np.transpose(worn)
     mean = average_traits(traits, weights)
     return Role(
         complexion,
         replace(mean, lipstick=float(mean.lipstick > _LIPSTICK)),
         average_facial_hair(facial_hair, weights * bearded),
-        average_leaves(rims, weights * bespectacled),
+        average_rims(rims, weights * bespectacled, darkness),
     )

@@ -32,8 +32,8 @@ COMMAND_OPTIONS: Mapping[str, CommandOption] = {
 } | {
     "character": CommandOption("Style", metavar="[X%,Y%[@TIME]:]KEY=VALUE,...", repeats=True,
         help="Choose how --faces anime draws the person at this point in every shot, or everyone; repeatable."
-             " The keys are skin, hair, eyes and lips, each #RRGGBB, #RGB or a CSS colour name (hair also"
-             f" takes words such as blonde, and lips takes none); {_NAMED_VALUES}."
+             " The keys are skin, hair, eyes, lips and frames, each #RRGGBB, #RGB or a CSS colour name"
+             f" (hair also takes words such as blonde, and lips takes none); {_NAMED_VALUES}."
              " POINT:is=POINT says that a face is, in its shot, the person at the second point, and"
              " POINT:is=other that it is somebody else."),
     "keep_face": CommandOption("Style", metavar="X%,Y%[@TIME]", repeats=True, is_shared=False,

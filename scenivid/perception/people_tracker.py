@@ -20,7 +20,7 @@ from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, Head, parse_h
 from scenivid.perception.faces.headwear import find_headwear
 from scenivid.perception.faces.identity import Identity, Likeness, Verdict, is_abrupt
 from scenivid.perception.faces.neighbours import exclude_neighbours
-from scenivid.perception.faces.observation import Observation, carry_observation, observe
+from scenivid.perception.faces.observation import Observation, bridge_blur, carry_observation, observe
 from scenivid.perception.faces.roster import RosterEntry, match_person
 from scenivid.perception.faces.toys import is_toy
 from scenivid.perception.faces.tracking import MOST_FACES, SMALLEST_UNIT, FaceTrack, FaceTracker
@@ -148,7 +148,7 @@ class PeopleTracker:
         persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
         persons = [replace(one, is_successor=True) if one.track in sudden else one for one in persons]
         for index, person in enumerate(persons):
-            if person.track is None or person.unseen_s:
+            if person.track is None or person.unseen_s or faces[person.track].blurred_s:
                 continue
             old = faces[person.track]
             # What was learned without the face is wrong, and fading it in would show the filmed one.
@@ -176,7 +176,9 @@ class PeopleTracker:
                 persons[index] = successor
         number = max((one.number + 1 for one in (*before.persons, *persons)), default=0)
         persons, roles = name_persons(persons, named, number, now.elapsed_s)
-        persons = [self._cast(one, roles[one.number]) if one.number in roles else one for one in persons]
+        persons = [
+            self._cast(one, roles[one.number], time_s) if one.number in roles else one for one in persons
+        ]
         persons = self._examine(persons, faces, heads, now, roles)
         return replace(
             now,
@@ -198,8 +200,11 @@ class PeopleTracker:
         handover: Handover,
         step: float,
     ) -> tuple[Observation, Head]:
+        earlier = before.faces.get(track.number)
+        if earlier and not handover.content and (bridged := bridge_blur(earlier, track, now.elapsed_s)):
+            return bridged, Head(track.face, source, bridged.parts, track.grid, overlays)
         parts = self._parse(before, track, meshes, source) if track.needs_parsing else None
-        seen = carry_observation(before.faces.get(track.number), track, parts)
+        seen = carry_observation(earlier, track, parts)
         head = Head(track.face, source, seen.parts, track.grid, overlays)
         if self.examines_hats and track.number not in before.faces:
             seen = replace(seen, headwear=find_headwear(self.parser, head))
@@ -291,7 +296,7 @@ class PeopleTracker:
         for index in order:
             taken = {one.role for one in persons if one is not persons[index] and not one.unseen_s}
             track = tracked[index]
-            person = self._match(persons[index], faces[track], heads[track], views[index], taken)
+            person = self._match(persons[index], faces[track], heads[track], views[index], taken, now.time_s)
             if views[index].embedding is not None:
                 person = replace(person, recognition=person.recognition.add_attempt(now.time_s))
             persons[index] = person
@@ -304,10 +309,9 @@ class PeopleTracker:
             persons[index] = replace(persons[index], accessories=known)
         return persons
 
-    def _cast(self, person: Person, role: int) -> Person:
-        if role == person.role:
-            return person
-        return replace(person, role=role, accessories=person.accessories.adopt(self.roster[role].accessories))
+    def _cast(self, person: Person, role: int | None, time_s: float) -> Person:
+        known = None if role is None else self.roster[role].accessories
+        return replace(person, role=role, accessories=person.accessories.adopt(known, time_s))
 
     def _needs_matching(self, person: Person, seen: Observation, time_s: float) -> bool:
         """A face is matched until it has a role, and embedded until the model has recognized it."""
@@ -317,7 +321,13 @@ class PeopleTracker:
         return bool(person.role is None or is_doubted)
 
     def _match(
-        self, person: Person, seen: Observation, head: Head, view: Appearance, taken: Collection[int | None]
+        self,
+        person: Person,
+        seen: Observation,
+        head: Head,
+        view: Appearance,
+        taken: Collection[int | None],
+        time_s: float,
     ) -> Person:
         """A person keeps their role unless the view proves that the track has passed to somebody else."""
         match = match_person(self.roster, view, taken, person.role)
@@ -332,11 +342,10 @@ class PeopleTracker:
         else:
             is_proven = is_clear and not self.models.has_embedding
         role = match.person if is_open or is_proven else person.role
-        known = person.accessories.adopt(None if role is None else self.roster[role].accessories)
         if role is not None and role == person.role:
-            known = known.recognize()
+            person = replace(person, accessories=person.accessories.recognize())
         recognition = replace(person.recognition, is_certain=match.is_recognized)
-        return replace(person, role=role, accessories=known, recognition=recognition)
+        return replace(self._cast(person, role, time_s), recognition=recognition)
 
 
 def _continue_track(seen: Observation, handover: Handover) -> FaceTrack:

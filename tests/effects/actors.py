@@ -19,6 +19,7 @@ from scenivid.perception.faces import (
     accessories,
     eye_votes,
     facial_hair,
+    glasses,
     grin,
     head,
     landmarks,
@@ -136,6 +137,8 @@ class Studio:
     has_embedding = False
     has_hands = False
     mesh_side = 256
+    rims = (0, 0, 0, 0.4)
+    """As from `classify_rims`."""
 
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
@@ -148,6 +151,7 @@ class Studio:
         monkeypatch.setattr("scenivid.stages.overlays.faces.search_squares", self.detect)
         monkeypatch.setattr(accessories, "classify_accessories", self.classify)
         monkeypatch.setattr(facial_hair, "classify_cut", self.classify_cut)
+        monkeypatch.setattr(glasses, "classify_rims", lambda _: np.float32(self.rims))
         monkeypatch.setattr(grin, "rate_grin", lambda _: 0.0)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(eye_votes, "detect_eyes", self.detect_eyes)

@@ -182,3 +182,18 @@ def test_a_few_views_of_a_tuft_do_not_shrink_a_full_beard():
     mean = facial_hair.average_facial_hair([tuft, full, full], np.array([1.5, 1, 1]))
     assert mean.tuft == 0 and np.allclose(mean.heights, heights)
     assert facial_hair.average_facial_hair([tuft, full, full], np.array([3, 1, 1])).cut == "goatee"
+
+
+@pytest.mark.parametrize("is_joined", [False, True])
+def test_a_moustache_joins_the_beard_only_where_the_filmed_one_does(studio, is_joined):
+    actor = Actor(y=50, unit=60, wears="beard")
+    gaps = np.int32(actor.face.points[[57, 287], :2])
+
+    def shave_gaps(image):
+        for centre in gaps.tolist():
+            cv2.ellipse(image, centre, (22, 9), 0, 0, 360, np.multiply(actor.skin, 255).tolist(), -1)
+        return image
+
+    (rig := FaceRig(studio.parser, studio))(studio.scene(actor, retouch=None if is_joined else shave_gaps))
+    hair = rig.characters[0].matte.facial_hair
+    assert (hair.joined > 0.5) == (hair.moustache_width > 0.5) == is_joined

@@ -149,7 +149,7 @@ def test_a_face_amid_skin_or_fur_is_a_person_only_with_an_eye(studio, has_eyes):
 @pytest.mark.usefixtures("no_holding")
 def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studio):
     levels = []
-    for frame in range(12):
+    for frame in range(18):
         turning = Actor(x=55 + 2 * (frame % 2), unit=20, presence=-10 if frame else 20)
         rig(studio.scene(turning, Actor(x=135, unit=24)))
         doubtful, redrawn, *_ = map_heads(Cast(rig.people, labels=rig.labels), (200, 200), NOBODY)
@@ -342,6 +342,7 @@ def test_a_kept_head_never_uncovers_the_drawn_face_beside_it(rig, studio):
 
 
 def test_rims_are_whole_even_if_the_filmed_ones_dont_show(rig, studio):
+    rig.choices = CharacterChoices(frames=(0.0, 0.0, 0.0))
     rig(scene := studio.scene(replace(LARGE, wears="glasses")))
     _, regions = cv2.connectedComponents(np.uint8(scene.result.luma > 0.5), connectivity=4)
     left, right, cheek = regions[87, 72], regions[87, 128], regions[110, 70]
@@ -437,6 +438,19 @@ def test_face_paint_and_lipstick_stay(rig, studio, colour):
     assert abs(painted - plain)[112, 68].max() < 0.02
 
 
+@pytest.mark.parametrize(("lips", "is_lipstick"), [((0.8, 0.42, 0.5), False), ((0.9, 0.15, 0.25), True)])
+def test_a_warm_lamp_makes_no_lipstick(rig, studio, lips, is_lipstick):
+    def light(image):
+        image[abs(image / 255 - np.multiply(Actor.skin, (0.9, 0.65, 0.7))).max(2) < 0.05] = 200 * np.array(
+            lips
+        )
+        return image * (1.1, 0.5, 0.4)
+
+    draw(rig, studio.scene(LARGE))
+    (warm := FaceRig(lambda _: rig.people.faces[0].parts, studio))(studio.scene(LARGE, retouch=light))
+    assert (warm.characters[0].traits.lipstick > 0.5) == is_lipstick
+
+
 @pytest.mark.parametrize(("choice", "is_blue"), [("design=soft", True), ("lips=none", False)])
 def test_the_user_removes_lipstick(rig, studio, choice, is_blue):
     def paint(image):
@@ -471,3 +485,39 @@ def test_only_a_drawn_profile_lets_go_of_a_mesh_that_is_not_trusted(is_trusted, 
     visibility = Visibility(mesh=Fader(is_trusted), drawn=Fader(is_drawn))
     seen = Observation(FaceTrack(0, Actor().face, presence=3.7), None, None, visibility)
     assert _continue_track(seen, Handover()).has_mesh == (is_trusted or not is_drawn)
+
+
+def blur_while_moving(rig, studio, frames, step_px=5, wears=""):
+    """The level of the drawn face in each frame in which the models have lost it."""
+    for frame in range(3):
+        rig(studio.scene(Actor(x=50 + frame * step_px)))
+    studio.sees_eyes = studio.detects_eyes = False
+    levels = []
+    for frame in range(3, 3 + frames):
+        actor = Actor(x=50 + frame * step_px, presence=-10, wears=wears)
+        rig(studio.scene(actor, retouch=lambda image: cv2.blur(image, (5, 1))))
+        visibility = rig.people.faces[0].visibility
+        levels.append(min(visibility.mesh.level, visibility.form.level, visibility.mouth.level))
+    return levels
+
+
+def test_a_blurred_face_keeps_its_features_for_a_fifth_of_a_second(rig, studio):
+    levels = blur_while_moving(rig, studio, 8)
+    assert levels[:5] == 5 * [1] and levels[5] < 1
+    assert abs(rig.tracks[0].face.centre[0] - 100) < 4
+
+
+@pytest.mark.parametrize(("step_px", "wears"), [(0, ""), (5, "back")], ids=["still", "covered"])
+def test_a_face_that_is_lost_otherwise_gives_way_at_once(rig, studio, step_px, wears):
+    assert blur_while_moving(rig, studio, 3, step_px, wears)[-1] < 1
+
+
+@pytest.mark.parametrize("is_drawn", [True, False], ids=["profile", "undrawn"])
+def test_a_chosen_beard_needs_no_landmarks(rig, studio, is_drawn):
+    studio.sees_eyes = studio.detects_eyes = is_drawn
+    rig.choices = CharacterChoices(beard="full")
+    image = draw(rig, studio.scene(MESHLESS))
+    visibility = rig.characters[0].visibility
+    chin, forehead = (around(image, point, 2).max() for point in LARGE.face.points[[199, 151]])
+    assert not visibility.form.on and visibility.drawn.on == is_drawn
+    assert chin < 0.45 < forehead

@@ -189,3 +189,10 @@ def test_a_thin_grey_veil_doesnt_tint_a_painted_cloud(grey):
     change, cover = keep_puff(np.full((*SIZE, 3), (0.5, 0.7, 0.9), np.float32), (grey,) * 3, 0.4)
     assert np.abs(change[cover > 0.35]).min() > 0.05
     assert np.ptp(change, axis=2).max() < 0.03
+
+
+def test_a_pale_roof_that_enters_beside_a_dark_one_is_judged_at_once():
+    world = with_wall(width=300, left=SIZE[1])
+    world[20:70, 150 : SIZE[1]] = 0.4, 0.2, 0.2
+    scenes = [film(world[:, 8 * number :][:, : SIZE[1]], number, pan_px=8) for number in range(5)]
+    assert max(presence.kept.shown[28:62, -6:].max() for presence in follow(scenes, ByTint())) < 0.3

@@ -12,7 +12,7 @@ from scenivid.perception.scene_map import SceneMap
 from scenivid.perception.scene_model import SceneClass
 
 ACTOR = Actor(y=50, unit=25)
-WHOLE, FACE, BODY, NOTHING = np.s_[:], np.s_[:25], np.s_[25:], np.s_[:0]
+WHOLE, HEAD, FACE, BODY, NOTHING = np.s_[:], np.s_[:25], np.s_[9:25], np.s_[25:], np.s_[:0]
 """Rows of the scene map."""
 
 
@@ -29,8 +29,9 @@ def count_faces(monkeypatch, *things, trust=1.0):
     return len(rig.characters)
 
 
-def test_a_figurine_gets_no_face(monkeypatch):
-    assert count_faces(monkeypatch, WHOLE, WHOLE) == 0
+@pytest.mark.parametrize("rows", [WHOLE, HEAD], ids=["standing", "in a hand"])
+def test_a_figurine_gets_no_face(monkeypatch, rows):
+    assert count_faces(monkeypatch, rows, rows) == 0
 
 
 @pytest.mark.parametrize("things", [[FACE], [BODY], [NOTHING, WHOLE]], ids=["cup", "parcel", "known"])

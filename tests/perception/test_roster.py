@@ -116,14 +116,15 @@ def view(beard=0.0, glasses=0.0):
 def test_a_known_beard_holds_against_the_views_of_a_shot(has_beard):
     usual, odd = view(beard=float(has_beard)), view(beard=float(not has_beard))
     known = Accessories.combine([usual, usual, usual, odd], [1, 1, 1, 1])
-    assert odd.adopt(known).decide(1.0).beard.level == has_beard
-    assert odd.adopt(known).adopt(None).decide(1.0).beard.level != has_beard
+    assert odd.adopt(known, 0).decide(1.0).beard.level == has_beard
+    assert odd.adopt(known, 0).adopt(None, 0).decide(1.0).beard.level != has_beard
 
 
-def test_known_glasses_begin_a_shot_but_do_not_overrule_its_views():
-    known = Accessories.combine([view(glasses=0.95)], [1])
-    assert Accessories().adopt(known).decide(1.0).glasses.level == 1
-    assert view().adopt(known).decide(1.0).glasses.level == 0
+@pytest.mark.parametrize("has_glasses", [False, True])
+def test_known_glasses_hold_against_the_views_of_a_shot(has_glasses):
+    known = Accessories.combine([view(glasses=float(has_glasses))], [1])
+    for shot in Accessories(), view(glasses=float(not has_glasses)):
+        assert shot.adopt(known, 0).decide(1.0).glasses.level == has_glasses
 
 
 def test_a_pair_of_views_can_be_given_a_longer_reach():
@@ -200,7 +201,7 @@ def test_a_changed_face_loses_its_role_only_on_evidence(monkeypatch, face, has_m
     people = roster(at(0, 0), at(3, 90)) if has_model else roster(at(0), at(3))
     tracker = people_tracker.PeopleTracker(SimpleNamespace(has_embedding=has_model), None, people)
     seen = Mock(replaced=0.5, track=Mock(change=0))
-    assert tracker._match(Person(0, None, doubt=doubt, role=0), seen, None, face, ()).role == role
+    assert tracker._match(Person(0, None, doubt=doubt, role=0), seen, None, face, (), 0.0).role == role
 
 
 @pytest.mark.parametrize(

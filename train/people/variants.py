@@ -16,11 +16,11 @@ import numpy as np
 from numpy.random import Generator
 
 from people import labels
+from people.eyewear import Glasses, wear_glasses
 from people.labels import CLOTHES, HAIR, HAT, read_label, read_rgb, target_of, write
+from scenivid.imaging.filters import to_uint8
 from scenivid.perception.faces.face import Face
 
-_FINE = 3
-"""Supersampling of drawn glasses."""
 _FACE = [1, 3, 6, 8, 9]
 """Label numbers that occur in a face."""
 
@@ -29,56 +29,8 @@ def with_glasses(
     rng: Generator, rgb: np.ndarray, label: np.ndarray, face: Face
 ) -> tuple[np.ndarray, np.ndarray]:
     """The portrait with glasses of a random shape, weight and colour, and its label."""
-    wide, tall, power = rng.uniform(0.38, 0.47), rng.uniform(0.22, 0.42), rng.choice((2, 2.4, 3, 4, 6))
-    angles = np.linspace(0, 2 * np.pi, 64, endpoint=False)
-    circle = np.column_stack([np.cos(angles), np.sin(angles)])
-    x, y = (np.sign(circle) * abs(circle) ** (2 / power)).T
-    x, y = x * wide * (1 - rng.uniform(0, 0.14) * y), y * tall - rng.uniform(-0.05, 0.08) * x * (y < 0)
-    rim = np.column_stack([x + wide + rng.uniform(0.07, 0.12), y + rng.uniform(0.25, 0.45) * tall - 0.03])
-    origin = face.points[168] * 0.4 + face.points[6] * 0.6 - 0.08 * face.unit * face.axes[2]
-
-    def project(points: np.ndarray) -> np.ndarray:
-        return (origin + face.unit * points @ face.axes[:2])[:, :2]
-
-    def fixed(points: np.ndarray) -> list[np.ndarray]:
-        return [np.int32(((points + 0.5) * _FINE - 0.5) * 16)]
-
-    frame, lenses = np.zeros((2, label.shape[0] * _FINE, label.shape[1] * _FINE), np.uint8)
-    weight = rng.uniform(0.012, 0.03) if rng.random() < 0.6 else rng.uniform(0.03, 0.09)
-    width = max(round(weight * face.unit * _FINE), 2)
-    for sign, ear in ((-1, 127), (1, 356)):
-        points = project(rim * (sign, 1))
-        cv2.fillPoly(lenses, fixed(points), 255, shift=4)
-        cv2.polylines(frame, fixed(points), True, 255, width, shift=4)
-        bridge = project(np.array([rim[35], (0.05, rim[35, 1] - 0.04), (0, rim[35, 1] - 0.05)]) * (sign, 1))
-        cv2.polylines(frame, fixed(bridge), False, 255, width, shift=4)
-        if sign * face.yaw < 0.15:
-            cv2.polylines(
-                frame, fixed(np.array([points[61], face.points[ear, :2]])), False, 255, width, shift=4
-            )
-    frame, lenses = (
-        cv2.resize(one, label.shape[::-1], interpolation=cv2.INTER_AREA) / 255 for one in (frame, lenses)
-    )
-    light = np.percentile(rgb[label == labels.SKIN], 90) / 220
-    colour = [(20, 18, 18), (70, 40, 25), (190, 155, 100), (190, 190, 195), rng.uniform(20, 200, 3)][
-        rng.choice(5, p=(0.35, 0.15, 0.2, 0.2, 0.1))
-    ]
-
-    def noise(cells: int) -> np.ndarray:
-        return cv2.resize(
-            rng.standard_normal((cells, cells)), label.shape[::-1], interpolation=cv2.INTER_CUBIC
-        )[..., None]
-
-    shadow = np.roll(cv2.GaussianBlur(frame, (0, 0), 0.025 * face.unit), int(0.05 * face.unit), 0)
-    image = rgb * (1 - rng.uniform(0, 0.6) * shadow[..., None])
-    glare = (noise(20).clip(0.3) - 0.3) * rng.uniform(0, 1) ** 2 * 50 + rng.uniform(0, 8)
-    tint = rng.uniform(0.05, 0.6) if rng.random() < 0.1 else rng.uniform(0.93, 1)
-    image += lenses[..., None] * (image * (tint - 1) + glare * light)
-    paint = light * (np.array(colour) * np.exp(0.4 * noise(40)) + 60 * (noise(60) - 1).clip(0))
-    image += cv2.GaussianBlur(frame, (3, 3), 0.5)[..., None] * rng.uniform(0.7, 1) * (paint - image)
-    return np.uint8(image.clip(0, 255)), np.where(
-        np.maximum(frame, lenses) > 0.4, np.uint8(labels.GLASSES), label
-    )
+    image, covered = wear_glasses(rng, rgb / np.float32(255), face, Glasses.choose(rng))
+    return to_uint8(image), np.where(covered > 0.4, np.uint8(labels.GLASSES), label)
 
 
 def from_behind(rng: Generator, rgb: np.ndarray, label: np.ndarray) -> tuple[np.ndarray, np.ndarray] | None:

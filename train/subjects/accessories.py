@@ -17,8 +17,7 @@ import cv2
 import numpy as np
 import torch
 from numpy.random import Generator
-from people.labels import SKIN
-from people.variants import with_glasses
+from people import eyewear
 from person_colours.heads import TONE_GROUPS
 from person_colours.network import HeadProgram, Recipe, TrainableHeadNetwork
 from person_colours.samples import MARGIN, film
@@ -31,7 +30,6 @@ from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.geometry import Array, View, invert
 from scenivid.perception.faces.accessory_model import CROP_PX, CROP_UNITS, OUTPUTS, WEIGHTS, normalise
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.head_network import HeadNetwork
 from scenivid.perception.faces.landmarks import settle, transform, with_mesh_eyes
 from scenivid.perception.faces.placement import FOUND
 from scenivid.perception.people import MESH_SIDE, PeopleModels
@@ -42,11 +40,10 @@ from scenivid.styles.card import ModelCard
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.loop import train
 from subjects import lower_face
-from subjects.bearded_heads import BeardedHead, read_bearded_heads
-from subjects.faces import hull
+from subjects.bearded_heads import BeardedHead, WornGlasses, read_bearded_heads
 
 _RECIPE = Recipe(
-    run=RunSettings(steps=1900, checkpoint_minutes=2, log_every=100, tensorboard=False),
+    run=RunSettings(steps=3200, checkpoint_minutes=2, log_every=100, tensorboard=False),
     learning_rate=1.5e-3,
     encoder_rate=2e-3,
     frozen=("stem", "block0", "block1", "depthwise"),
@@ -79,9 +76,16 @@ _LEAST_PX = 70
 """A change of log RGB, and the pixels that must have it. A fainter beard would teach to invent one."""
 _BLACK = 0.05
 """Added before a logarithm."""
-_DRAWN_GLASSES = 0.06
-_DARK_LENS = 0.7
-"""The share of the light below which a drawn lens is dark."""
+_DRAWN_GLASSES = 0.25
+"""The share of the bare faces that get some."""
+_REFLECTIONS = 0.3
+"""The same for the reflections in clear lenses."""
+_SHADED_EYES = 0.2
+_DISTANT = 0.3
+"""The share of the samples that are reduced and compressed."""
+_DISTANT_UNITS = (9, 24)
+_QUALITIES = (25, 85)
+"""The ranges of their head unit in pixels, and of their JPEG quality."""
 _FACES_WEIGHT = 3.0
 """How often a head of FACES is drawn, relative to the others, which are mostly synthetic or young women."""
 _BALANCE = 0.5
@@ -107,8 +111,7 @@ class Portrait:
     """In the crop, if it can be drawn on."""
     cut: str
     """As `Description.facial_hair`."""
-    glasses: Array
-    """The probability of glasses, and of dark lenses."""
+    glasses: WornGlasses
     grin: str
     """As in `BeardedHead`."""
     tone: int
@@ -146,9 +149,10 @@ class AccessoryProgram(HeadProgram):
         torch.manual_seed(_RECIPE.run.seed)
         net = TrainableHeadNetwork(load_efficientnet(), dict.fromkeys(OUTPUTS, 1))
         weights = read_weights(start)
-        for name in OUTPUTS:  # a new output starts as a copy of the beard's
-            for key in ("{}.weight", "{}.bias", "{}_attention.weight", "{}_attention.bias"):
-                weights.setdefault(key.format(name), weights[key.format("beard")])
+        for name in OUTPUTS:  # a new output starts without an opinion, and looks where the glasses do
+            for part in "weight", "bias":
+                weights.setdefault(f"{name}.{part}", 0 * weights[f"glasses.{part}"])
+                weights.setdefault(f"{name}_attention.{part}", weights[f"glasses_attention.{part}"])
         net.start_from(weights)
         super().__init__(_RECIPE, net)
         bare = [one for one in portraits if one.cut == "none"]
@@ -163,9 +167,10 @@ class AccessoryProgram(HeadProgram):
             one = self._make_sample(rng, kind)
             if one.face and one.cut != "none" and rng.random() < _DECOY_ON_BEARD:
                 one = replace(one, rgb=to_uint8(lower_face.hold_microphone(rng, one.image, one.face)))
-            if one.face and one.glasses[0] < 0.5 and rng.random() < _DRAWN_GLASSES:
-                one = _add_glasses(rng, one, one.face)
-            images.append(normalise(film(one.image, CROP_PX, rng)))
+            if one.face:
+                one = _vary_eyes(rng, one, one.face)
+            image = film(one.image, CROP_PX, rng)
+            images.append(normalise(_move_away(rng, image) if rng.random() < _DISTANT else image))
             targets.append(_list_targets(one))
         return torch.from_numpy(np.stack(images)), torch.from_numpy(np.stack(targets)).float()
 
@@ -204,14 +209,12 @@ class AccessoryProgram(HeadProgram):
         return dict(zip(OUTPUTS, (true * softplus(-logits) + false * softplus(logits)).mean(0), strict=True))
 
 
-def read_portraits(data: Path, models: PeopleModels, start: Path) -> list[Portrait]:
-    """The heads that aren't held out. The starting weights label the glasses that have no label."""
-    teacher = HeadNetwork(start, OUTPUTS[1:3], CROP_PX, "Labelling glasses")
-    heads = [one for one in read_bearded_heads(data) if not one.is_held_out]
-    return [_read_portrait(one, data, models, teacher) for one in heads]
+def read_portraits(data: Path, models: PeopleModels) -> list[Portrait]:
+    """The heads that aren't held out."""
+    return [_read_portrait(one, data, models) for one in read_bearded_heads(data) if not one.is_held_out]
 
 
-def _read_portrait(one: BeardedHead, data: Path, models: PeopleModels, teacher: HeadNetwork) -> Portrait:
+def _read_portrait(one: BeardedHead, data: Path, models: PeopleModels) -> Portrait:
     around = to_uint8(one.head.crop(data, _SEARCH_PX, _SEARCH_UNITS))
     canvas = Canvas.of(Clip(np.ascontiguousarray(around.transpose(2, 0, 1)[None]), (Fraction(0),)))
     centre, unit, roll = np.full(2, (_SEARCH_PX - 1) / 2), _SEARCH_PX / _SEARCH_UNITS, 0.0
@@ -220,42 +223,60 @@ def _read_portrait(one: BeardedHead, data: Path, models: PeopleModels, teacher: 
     if presence > FOUND:
         centre, unit, roll = face.centre, face.unit, face.roll
     view = View.square(centre, MARGIN * CROP_UNITS * unit, round(MARGIN * CROP_PX), roll)
-    if one.glasses:
-        glasses = np.array([one.glasses != "none", one.glasses == "dark"], float)
-    else:
-        logits = teacher(normalise(View.square(centre, CROP_UNITS * unit, CROP_PX, roll).read(canvas)))
-        glasses = 1 / (1 + np.exp(-np.ravel(logits)))
     is_drawable = presence > FOUND and abs(face.yaw) < _MAX_YAW
     return Portrait(
         rgb=to_uint8(view.read(canvas)),
         face=transform(face, invert(view.matrix)) if is_drawable else None,
         cut=one.facial_hair,
-        glasses=glasses,
+        glasses=one.glasses,
         grin=one.grin,
         tone=next(index for index, tones in enumerate(TONE_GROUPS.values()) if one.head.tone in tones),
-        weight=_FACES_WEIGHT if one.glasses else 1.0,
+        weight=_FACES_WEIGHT if one.is_from_faces else 1.0,
     )
 
 
-def _add_glasses(rng: Generator, one: Portrait, face: Face) -> Portrait:
-    label = np.uint8(SKIN) * hull(face.points[:, :2], one.rgb.shape[:2])
-    rgb, _ = with_glasses(rng, one.rgb, label, face)
-    eyes = hull(face.eyes.reshape(-1, 2), label.shape)
-    is_dark = rgb[eyes].sum() < _DARK_LENS * one.rgb[eyes].sum()
-    return replace(one, rgb=rgb, glasses=np.array([1.0, is_dark]))
+def _vary_eyes(rng: Generator, one: Portrait, face: Face) -> Portrait:
+    """Add glasses, reflections in them, or shadows that can pass for them."""
+    image, worn = one.image, one.glasses
+    if rng.random() < _SHADED_EYES:
+        image = eyewear.shade_eyes(rng, image, face)
+    if worn.lenses == "none" and rng.random() < _DRAWN_GLASSES:
+        drawn = eyewear.Glasses.choose(rng)
+        image, _ = eyewear.wear_glasses(rng, image, face, drawn)
+        lenses = "clear" if drawn.lenses == "clear" else "dark"
+        worn = WornGlasses(lenses, drawn.shape, "thick" if drawn.is_thick else "wire")
+    elif worn.lenses == "clear" and rng.random() < _REFLECTIONS:
+        image = eyewear.reflect_in_lenses(rng, image, face)
+    return replace(one, rgb=to_uint8(image), glasses=worn)
+
+
+def _move_away(rng: Generator, image: Array) -> Array:
+    """The model's input as a video shows it at a distance."""
+    side = round(CROP_UNITS * np.exp(rng.uniform(*np.log(_DISTANT_UNITS))))
+    small = cv2.resize(image, (side, side), interpolation=cv2.INTER_AREA)
+    small = cv2.GaussianBlur(small, (0, 0), rng.uniform(0.2, 0.8), sigmaY=rng.uniform(0.2, 0.8))
+    left, top = rng.integers(0, 16, 2)  # moves the codec's blocks
+    padded = np.pad(to_uint8(small), ((top, 0), (left, 0), (0, 0)), "edge")
+    _, file = cv2.imencode(".jpg", padded, [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(*_QUALITIES))])
+    decoded = np.asarray(cv2.imdecode(file, cv2.IMREAD_COLOR))
+    return np.asarray(cv2.resize(decoded[top:, left:] / np.float32(255), (CROP_PX, CROP_PX)))
 
 
 def _list_targets(one: Portrait) -> Array:
     """For each of `OUTPUTS`, the weight with which it is true and false."""
-    glasses, dark = one.glasses
+    lenses, shape, rims = one.glasses.lenses, one.glasses.shape, one.glasses.rims
     return np.array(
         [
             (one.cut != "none", one.cut == "none"),
-            (glasses, 1 - glasses),
-            (glasses * dark, glasses * (1 - dark)),
+            (lenses in ("clear", "tinted", "dark"), lenses == "none"),
+            (lenses == "dark", lenses in ("none", "clear")),
             (one.cut in ("goatee", "full"), one.cut == "moustache"),
             (one.cut == "full", one.cut == "goatee"),
             (one.grin == "yes", one.grin == "no"),
+            (shape == "round", shape == "square"),
+            (shape == "half-rim", shape in ("round", "square")),
+            (shape == "rimless", shape in ("round", "square", "half-rim")),
+            (rims == "thick", rims == "wire"),
         ]
     )
 
@@ -272,13 +293,13 @@ def main() -> None:
     notes: list[str] = []
     if (models := face_models(notes)) is None:
         raise SystemExit(notes[0])
-    program = AccessoryProgram(read_portraits(args.data, models, args.start), args.start)
+    program = AccessoryProgram(read_portraits(args.data, models), args.start)
 
     def export(step: int) -> None:
         card = ModelCard(
             name=WEIGHTS.stem,
             architecture=WEIGHTS.stem,
-            description="Finds glasses, a beard with its cut, and a grin: a fine-tuned EfficientNet-Lite0.",
+            description="Finds glasses and a beard with their shapes, and a grin: EfficientNet-Lite0.",
             licence="Apache-2.0",
             recipe=f"python -m subjects.accessories, {step} steps of {_RECIPE.batch} samples",
         )

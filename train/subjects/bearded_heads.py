@@ -1,6 +1,7 @@
 """The heads whose facial hair is model-labelled: those of FACES, and those that facial_hair.csv lists.
 
 grins.csv lists those among them who smile with their teeth showing, or may do so.
+glasses.csv lists those who wear glasses, or may do so.
 """
 
 from __future__ import annotations
@@ -20,16 +21,31 @@ _FACES = "people/faces"
 
 
 @dataclass(frozen=True)
+class WornGlasses:
+    """One row of glasses.csv. An empty label can't be told."""
+
+    lenses: str = "none"
+    """none, clear, dark, tinted if it is between those two, or unsure if there may be no glasses."""
+    shape: str = ""
+    """round, square, half-rim or rimless."""
+    rims: str = ""
+    """wire or thick."""
+
+
+@dataclass(frozen=True)
 class BeardedHead:
     """One head, with or without a beard."""
 
     head: LabelledHead
     facial_hair: str
     """As in `Description`."""
-    glasses: str | None
-    """The same; None if they aren't labelled."""
+    glasses: WornGlasses
     grin: str
     """yes, no or unsure."""
+
+    @property
+    def is_from_faces(self) -> bool:
+        return self.head.file.startswith(_FACES)
 
     @property
     def is_held_out(self) -> bool:
@@ -44,18 +60,21 @@ def read_bearded_heads(data: Path) -> list[BeardedHead]:
     """All of them. `data` is the folder that scenivid/weights/accessories.md describes."""
     descriptions = read_descriptions(data / _FACES)
     grins = {(row["file"], int(row["left"])): row["grin"] for row in _read_rows("grins.csv")}
-    heads: list[tuple[LabelledHead, str, str | None]] = []
+    glasses = {
+        (row.pop("file"), int(row.pop("left"))): WornGlasses(**row) for row in _read_rows("glasses.csv")
+    }
+    heads = []
     for head in (*read_heads("training"), *read_heads("calibration"), *read_heads("test")):
         if head.file.startswith(_FACES):
-            description = descriptions[Path(head.file).stem]
-            heads.append((head, description.facial_hair, description.glasses))
+            heads.append((head, descriptions[Path(head.file).stem].facial_hair))
     for row in _read_rows("facial_hair.csv"):
         box = tuple(int(row[edge]) for edge in ("left", "top", "right", "bottom"))
         head = LabelledHead(row["file"], 0, box, int(row["tone"]), Hair.HIDDEN)
-        heads.append((head, row["facial_hair"], None))
+        heads.append((head, row["facial_hair"]))
+    keys = [(head.file, head.box[0]) for head, _ in heads]
     return [
-        BeardedHead(head, cut, glasses, grins.get((head.file, head.box[0]), "no"))
-        for head, cut, glasses in heads
+        BeardedHead(head, cut, glasses.get(key, WornGlasses()), grins.get(key, "no"))
+        for (head, cut), key in zip(heads, keys, strict=True)
     ]
 
 

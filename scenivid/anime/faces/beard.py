@@ -21,7 +21,7 @@ from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
+from scenivid.perception.faces.facial_hair import ABOVE_LIP, BELOW_NOSE, FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
 # The beard.
@@ -47,14 +47,18 @@ _GOATEE_OUTLINE = (0.6, 1.0, 0.6)
 _GOATEE_SHADE = 0.62  # a factor of its RGB, which is measured with the skin that shows through
 
 # Each half of a moustache, from the middle outwards.
-_LIP = [[0, 37, 39, 40, 61], [0, 267, 269, 270, 291]]
-_NOSE = [[2, 97, 98, 206, 216], [2, 326, 327, 426, 436]]
-_TIPS = [[57, 212], [287, 432]]  # of a narrow and of a wide one
-_TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[..., None]
+_TIPS = [[61, 43], [291, 273]]  # those of a wide one lie between these points and the next two
+_BESIDE_TIPS = [57, 287]
+_TO_BEARD = [[57, 202, 211, 170], [287, 422, 431, 395]]  # where it joins one
+_JOINED = (0.35, 0.65)  # a ramp of `FacialHair.joined`
+_JOINT_WIDTHS = np.array(
+    [(0.05, 0.05, 0.09, 0.1), (0.13, 0.15, 0.2, 0.15)]
+)  # of the thinnest and the thickest
+_TOP = np.array([(0.35, 0.45, 0.36, 0.32, 0.25), (0.75, 0.95, 0.85, 0.75, 0.6)])[..., None]
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
 _SPAN = (0.85, 1.0)  # factors of their widths; a thin one ends with the drawn mouth, which is narrower
-_SMILE_LIFT = (0, 0, 0.01, 0.03, 0.06, 0.11)  # up to the tip, whose droop would turn a smile into a scowl
+_SMILE_LIFT = (0, 0, 0.01, 0.02, 0.03, 0.04)  # up to the tip, whose droop would turn a smile into a scowl
 _UNDER_LIP = [[13, 82, 81, 191, 78], [13, 312, 311, 415, 308]]
 _OVERHANG = (0, 0.02)  # of the longest, from there; more would hide the gap between the lips
 _IN_FRONT = (0.0, 0.2)  # a ramp of `FacialHair.overhang`
@@ -149,7 +153,7 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
     cel = cel.behind(cel.through(matte.grid.view.matrix).region_stencil(matte.visible_edge))
     ink = _LINE * mix_beard(hair, matte, palette)
     halves = _shape_moustache(face, hair, character.expression.smile)
-    edges = [edge for half in halves for edge in half]
+    edges = [edge for half in halves for edge in half] if hair.joined < _JOINED[0] else list(halves[:, 1])
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
     for paths, share in (edges, hair.moustache), (strands, hair.bulk * hair.heights.mean()):
         cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
@@ -191,7 +195,13 @@ def _outline_bare_face(face: Face) -> Array:
 
 
 def _cover_moustache(cel: Cel, face: Face, hair: FacialHair, smile: float) -> Mask:
-    return cel.shape(*(between(*half) for half in _shape_moustache(face, hair, smile)))
+    halves = _shape_moustache(face, hair, smile)
+    outlines = [between(*half) for half in halves]
+    if joined := ramp(hair.joined, *_JOINED):
+        widths = (joined * lerp(*_JOINT_WIDTHS, hair.moustache_thickness)).tolist()
+        corners = halves[:, :, 3 * halves.shape[2] // 4].mean(1, keepdims=True)
+        outlines += [stroke(curve(path), widths) for path in np.hstack([corners, face.mesh[_TO_BEARD]])]
+    return cel.shape(*outlines)
 
 
 def _shape_moustache(face: Face, hair: FacialHair, smile: float) -> Array:
@@ -199,10 +209,11 @@ def _shape_moustache(face: Face, hair: FacialHair, smile: float) -> Array:
     mesh = face.mesh
     thickness, width = hair.moustache_thickness, hair.moustache_width
     top, bottom = (
-        lerp(mesh[_LIP], mesh[_NOSE], lerp(thin, thick, thickness)) for thin, thick in (_TOP, _BOTTOM)
+        lerp(mesh[ABOVE_LIP], mesh[BELOW_NOSE], lerp(thin, thick, thickness))
+        for thin, thick in (_TOP, _BOTTOM)
     )
     bottom = lerp(bottom, mesh[_UNDER_LIP] + _OVERHANG, hair.overhang)
-    tips = lerp(mesh[_TIPS][:, 0], mesh[_TIPS][:, 1], width)
+    tips = lerp(mesh[_TIPS].mean(1), mesh[_BESIDE_TIPS], (1 + width) / 2)
     lift = smile * np.outer(_SMILE_LIFT, (0, 1))
     halves = [
         [curve(np.vstack([edge[side], tips[side]]) - lift) for edge in (top, bottom)] for side in (0, 1)

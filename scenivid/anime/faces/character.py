@@ -86,7 +86,8 @@ def update_character(
     choices = choices or CharacterChoices()
     attire = Attire.of(accessories, choices, role)
     visibility = seen.visibility.limit(redrawn.level)
-    painted = min(visibility.skin.level, redrawn_share(seen))
+    presence = visibility.skin.level
+    painted = min(presence, redrawn_share(seen))
     visibility = replace(visibility, skin=replace(visibility.skin, level=painted))
     traits = own or PLAIN_TRAITS
     is_changing = bool(role.traits or seen.replaced or (before and before.known.on != known.on))
@@ -101,7 +102,7 @@ def update_character(
         matte_age = before.matte_age + (not track.held)
     else:
         previous = before.matte.moved(head.grid, track.slip) if before else None
-        matte = measure_matte(head, labels, seen, visibility, attire, previous)
+        matte = measure_matte(head, labels, seen, visibility, attire, previous, presence)
         matte_age = 0
     jaw = matte.jaw
     if before and before.visibility.jaw_level:

@@ -1,4 +1,4 @@
-"""Glasses with whole rims, on the landmarks, or around the eye of a profile.
+"""Glasses, on the landmarks, or around the eye of a profile.
 
 Points are in head units, outwards and downwards from between the eyes, and the widths of strokes are in pens.
 """
@@ -19,9 +19,14 @@ from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.perception.faces.glasses import PLAIN_RIMS, Rims
 from scenivid.perception.faces.visibility import opacity_of
 
-_RIM_X = np.array([0.52, 0.82, 0.97, 0.96, 0.84, 0.52, 0.24, 0.12, 0.11, 0.26, 0.52])
-_RIM_Y = np.array([0.0, 0.0, 0.14, 0.62, 1.0, 1.02, 0.98, 0.55, 0.14, 0.0, 0.0])  # from the top to the bottom
-_TOP = -0.21
+_ANGLES = np.linspace(0, 2 * np.pi, 49)  # around a lens, from the bottom inwards
+_CIRCLE = np.column_stack([-np.sin(_ANGLES), np.cos(_ANGLES)])
+_UPPER_RIM = slice(12, 37)
+_CORNERS = (0.5, 0.92)  # a power of that circle's coordinates, for a square lens and for a round one
+_MIDDLE = 0.54
+_HALF_WIDTH = 0.43
+_TAPER = (0.07, 0.02)  # the share by which each narrows towards the bottom
+_TOPS = (-0.22, -0.3)
 _BRIDGE = curve([(-0.13, -0.04), (0, -0.11), (0.13, -0.04)])
 _HINGE = np.array([(0.96, -0.08)])
 _EARS = [127, 356]  # the mesh points at which the temples end
@@ -31,8 +36,13 @@ _TEMPLE_IN_VIEW = (0.2, 0.05)  # the yaw at which a temple comes out from behind
 _SIDE_MARGINS = (0.12, 0.1)  # by which a lens in profile reaches beyond its eye, in front and behind
 _SIDE_TEMPLE = np.array([(0.0, -0.1), (0.55, -0.1), (1.15, -0.02)])  # from the rear of that lens
 _SIDE_BRIDGE = curve([(0.0, -0.06), (-0.11, -0.1), (-0.22, -0.05)])  # from its front
-_WIDTHS = (0.95, 2.2)  # of a wire frame and of a thick one
-_INK = (0.75, 0.4)  # the share of the line's colour in each
+_WIRE = 0.55
+_THICK_UNITS = 0.075  # the widths of a wire frame, and of a thick one in head units
+_LOWER_RIM = 0.8  # a factor of the latter at the bottom
+_OUTLINES = (0.55, 1.2)  # added to each by the lines on both its sides
+_LINE = 0.45  # a factor of its RGB, for those lines
+_EDGE_WIDTH = 0.6
+_EDGE_OPACITY = 0.4  # of the edge of a lens without a rim
 _SHEEN = 0.1  # the opacity of white on a clear lens
 _PALEST_TINT = 0.45  # of a dark lens, as a factor of the skin's RGB
 _GLINT = np.array([(0.1, -0.4), (0.24, -0.4), (-0.1, 0.4), (-0.24, 0.4)])  # on it, from its middle
@@ -44,7 +54,7 @@ def draw_glasses(cel: Cel, face: Face, character: Character, palette: FacePalett
     if not (worn := character.attire.glasses):
         return
     rims = character.matte.glasses or PLAIN_RIMS
-    outline = curve(np.column_stack([_RIM_X, lerp(_TOP, rims.depth, _RIM_Y)]))
+    outline = _shape_lens(rims)
     if form := opacity_of(character.visibility.form):
         _draw_frame(cel, _shape_on_mesh(face, outline), rims, character, palette, worn * form)
     for side, eye in enumerate(character.visibility.eyes):
@@ -61,6 +71,12 @@ class _Frame:
     lenses: list[Array]
     bars: list[tuple[Array, float]]
     """The bridge and the temples, each with its opacity."""
+
+
+def _shape_lens(rims: Rims) -> Array:
+    power, taper, top = (float(lerp(*one, rims.roundness)) for one in (_CORNERS, _TAPER, _TOPS))
+    x, y = (np.sign(_CIRCLE) * abs(_CIRCLE) ** power).T
+    return np.column_stack([_MIDDLE + _HALF_WIDTH * x * (1 - taper * y), lerp(top, rims.depth, (y + 1) / 2)])
 
 
 def _shape_on_mesh(face: Face, outline: Array) -> _Frame:
@@ -85,7 +101,9 @@ def _draw_frame(
     cel: Cel, frame: _Frame, rims: Rims, character: Character, palette: FacePalette, opacity: float
 ) -> None:
     matte, lenses = character.matte, frame.lenses
-    cel = cel.within(np.vstack([*lenses, *(path for path, _ in frame.bars)]), max(_WIDTHS) * cel.pen)
+    width = float(lerp(_WIRE, max(_THICK_UNITS / cel.pen, _WIRE), rims.weight))
+    outline = float(lerp(*_OUTLINES, rims.weight))
+    cel = cel.within(np.vstack([*lenses, *(path for path, _ in frame.bars)]), (width + outline) * cel.pen)
     cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.unhidden_edge))
     glass = cel.shape(*lenses)
     cel.paint(glass, palette.white, opacity * _SHEEN)
@@ -97,10 +115,17 @@ def _draw_frame(
             dark * _GLINT_OPACITY,
         )
 
-    widths = [float(lerp(*_WIDTHS, rims.weight))] * 2
-    colour = lerp(palette.of(rims.colour), palette.ink, lerp(*_INK, rims.weight))
-    for path, share in *((lens, 1.0) for lens in lenses), *frame.bars:
-        cel.line(path, widths, colour, opacity * share)
+    chosen = character.choices.frames
+    colour = np.minimum(palette.of(rims.colour), palette.white) if chosen is None else palette.white * chosen
+    whole = (1 - rims.rimless) * (1 - rims.half_rim)
+    strokes = [(path, np.full(2, width), share) for path, share in frame.bars]
+    for lens in lenses:
+        cel.line(lens, [_EDGE_WIDTH] * 2, palette.line, opacity * _EDGE_OPACITY * (1 - whole))
+        strokes.append((lens, width * lerp(1, np.array([_LOWER_RIM, 1, _LOWER_RIM]), rims.weight), whole))
+        strokes.append((lens[_UPPER_RIM], np.full(2, width), 1 - rims.rimless - whole))
+    for paint, margin in (np.minimum(_LINE * colour, palette.line), outline), (colour, 0.0):
+        for path, widths, share in strokes:
+            cel.line(path, (widths + margin).tolist(), paint, opacity * share)
 
 
 def _project(face: Face, points: Array) -> Array:

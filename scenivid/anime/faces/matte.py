@@ -14,11 +14,11 @@ from typing import Any
 import numpy as np
 
 from scenivid.anime.faces.attire import Attire
+from scenivid.anime.faces.beard_matte import find_beard
 from scenivid.anime.faces.cel import edge_distance
 from scenivid.anime.faces.coverage import traced_share
 from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_visible, find_zones, trace_features
-from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, gaussian_blur, masked_mean, square_kernel
 from scenivid.imaging.geometry import Array, ellipse, follow, lerp, map_points
 from scenivid.imaging.planes import cv
@@ -31,13 +31,10 @@ from scenivid.perception.faces.glasses import Rims, update_rims
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, measure_difference, regrid
 from scenivid.perception.faces.make_up import find_make_up, split_patches
 from scenivid.perception.faces.observation import Observation
-from scenivid.perception.faces.skin_colour import IN_GAMUT, rate_skin_colour
+from scenivid.perception.faces.skin_colour import rate_skin_colour
 from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.labels.label_map import Label, LabelMap
 
-_BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
-_BEARD_SIGMA = 0.11  # a blur that joins its patches
-_BEARD_LIKENESS = (0.2, 0.95)  # a pixel's difference from the skin, divided by that of the beard
 _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
 _CAPTION_RIM = 0.14  # how far around a caption no skin is recognized
@@ -50,14 +47,12 @@ _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 # The shares of labels.
 _POSSIBLE = (0.08, 0.3)
 _SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
-_HAIRY = (0.12, 0.72)
 _LIKELY = (0.45, 0.8)
 _SURE = (0.6, 0.9)
 _FULL_HAIR = (0.035, 0.06)  # of hair, over the whole grid; a lone patch may be an error
 _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 
 # Colours, as differences of `Head.relative`.
-_BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # how far light and shadow move a beard's
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
@@ -180,8 +175,12 @@ def measure_matte(
     visibility: Visibility,
     attire: Attire,
     before: SkinMatte | None,
+    presence: float,
 ) -> SkinMatte:
-    """The matte of one frame, given that of the previous one. `visibility` is what is drawn."""
+    """The matte of one frame, given that of the previous one.
+
+    `visibility` is what is drawn, and `presence` is the level of its skin even on an undrawn head.
+    """
     jaw, ears = (before.jaw, before.ears) if before else (None, ())
     facial_hair = before.facial_hair if before and attire.filmed_beard else None
     glasses = before.glasses if before and attire.glasses else None
@@ -191,16 +190,19 @@ def measure_matte(
         facial_hair = update_facial_hair(facial_hair, head, visibility.form.on, attire.cut, seen.replaced)
     if visibility.form.on:
         ears = update_ears(ears, head)
-        glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
-    if glasses and attire.role.rims:
-        glasses = _approach(before.glasses if before else None, attire.role.rims)
+    if attire.glasses and attire.role.rims:
+        glasses = _approach(glasses, attire.role.rims)
+    elif attire.glasses and attire.spared_rims and visibility.form.on:
+        glasses = update_rims(glasses, head, seen.replaced)
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, labels, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
     zones = find_zones(head, labels, seen.eyes, visibility, attire)
     beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
-        beard = _find_beard(head, labels, facial_hair)
-        whiskers = _find_whiskers(head, labels, facial_hair, beard, visibility) * attire.filmed_beard
+        is_known = attire.role.facial_hair or attire.cut  # then even an undrawn head gets it
+        reach = (presence if is_known else visibility.skin.level) * _extent(head, _BEARD_REACH)
+        beard, whiskers = find_beard(head, labels, facial_hair, attire, erasure_of(visibility.form), reach)
+        whiskers *= attire.filmed_beard
     matte = _classify(head, labels, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
     matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
     if before is not None:
@@ -334,33 +336,6 @@ def _find_inner_ears(head: Head, labels: LabelMap, matte: SkinMatte) -> Array:
     inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
     skin = cv.erode(labels[Label.NECK, Label.FACE], square_kernel(BORDER * grid.unit / 2))
     return np.asarray(inner * ramp(skin, *_LIKELY) * ramp(head.brightness, *_EARPHONE))
-
-
-def _find_beard(head: Head, labels: LabelMap, facial_hair: FacialHair) -> Array:
-    """The parser's beard without the lips, and without cheeks that are nearer to the skin's colour."""
-    grid = head.grid
-    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    likeness = measure_difference(head.relative, _BEARD_GAMUT) / (
-        np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3
-    )
-    visible = find_visible(head, labels)
-    beard = labels[Label.BEARD] * ramp(likeness, *_BEARD_LIKENESS)
-    beard = blur_within(beard, visible, _BEARD_SIGMA * grid.unit)
-    lips = cv.dilate(labels[Label.MOUTH], square_kernel(BORDER * grid.unit / 2))
-    return np.asarray(ramp(beard, *_HAIRY) * ramp(visible - lips, *_SHOWS))
-
-
-def _find_whiskers(
-    head: Head, labels: LabelMap, facial_hair: FacialHair, beard: Array, visibility: Visibility
-) -> Array:
-    """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
-    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    marked = ramp(beard, *_POSSIBLE) * ramp(measure_difference(head.relative - own, _BEARD_GAMUT), *IN_GAMUT)
-    lower_face = head.grid.zone(head.face.outline) * ramp(head.grid.points[..., 1], *_BEARD_FROM)
-    whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
-        head, _BEARD_REACH
-    )
-    return np.asarray(np.minimum(whiskers, ramp(find_visible(head, labels), *_SHOWS)))
 
 
 def _find_dulled_skin(head: Head, labels: LabelMap, visibility: Visibility, zones: Zones) -> Array:

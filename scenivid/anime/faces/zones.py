@@ -90,8 +90,7 @@ def find_zones(
         frames = np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
     zones = [(nowhere, 0.0)]
     if visibility.drawn.level and form < 1:
-        mouth, _ = grid.measure_blob(labels[Label.MOUTH] ** 2, head.probes.mean(0) + _MOUTH_OFFSET)
-        zones.append(((1 - form) * grid.zone(mouth + _NOSE_AND_LIPS), 0.0))
+        zones.append(((1 - form) * grid.zone(locate_mouth(head, labels) + _NOSE_AND_LIPS), 0.0))
     if visibility.form.level:
         zones.append((grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)))
         zones.append((head.lip_zone, erasure_of(visibility.mouth)))
@@ -138,6 +137,11 @@ def trace_features(head: Head, labels: LabelMap, glasses: float, detail: float) 
 def find_visible(head: Head, labels: LabelMap) -> Array:
     """1 where nothing covers the face."""
     return np.asarray(labels.whole_face * (1 - head.thin_objects))
+
+
+def locate_mouth(head: Head, labels: LabelMap) -> Array:
+    """The middle of the parser's mouth, or else its usual place."""
+    return head.grid.measure_blob(labels[Label.MOUTH] ** 2, head.probes.mean(0) + _MOUTH_OFFSET)[0]
 
 
 def border_of(head: Head) -> float:

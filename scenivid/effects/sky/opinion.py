@@ -35,6 +35,9 @@ class _Schedule:
     """What the model hasn't seen, since it has entered the frame or has changed."""
     least_area: float = 0.005
     """Less sky is worth no run. If this much is unseen and yet vetoed, the model runs early."""
+    entering_interval_s: float = 0.12
+    entering_area: float = 0.001
+    """It runs this soon for that much sky which enters in line with the ground, and may be a pale roof."""
 
 
 @dataclass(frozen=True)
@@ -108,6 +111,11 @@ class Opinion:
         allowed = 1 - alike * (1 - smoothstep(odds[0], *_BELIEF.sky))
         return resize(allowed, scene.small.shape[:2]), resize(1 - known, scene.small.shape[:2])
 
+    def find_entered_ground(self, size: tuple[int, ...]) -> Plane:
+        """1 where what has entered the frame continues the model's ground, whatever its colour."""
+        inside = displace(np.ones_like(self.things), self.flow, border=cv2.BORDER_CONSTANT)
+        return resize((1 - inside) * (displace(self.odds[0], self.flow) < min(_BELIEF.sky)), size)
+
     def _match(self, image: Plane) -> tuple[Plane, Plane, Plane]:
         """Carry the odds to the current image, and refill them by colour where the flow has failed.
 
@@ -137,7 +145,9 @@ def consult(opinion: Opinion | None, model: SceneModel, scene: Scene, sky: Plane
         size = working_size(*scene.display_size, _SIDE)
         opinion = _start(_run(model, scene) if maps is None else maps, scene, size)
     allowed, unseen = opinion.allow(scene)
-    if _is_due(abs(float(scene.time_s) - opinion.observed_s), sky, unseen, allowed):
+    age_s = abs(float(scene.time_s) - opinion.observed_s)
+    may_be_roof = (sky * allowed * opinion.find_entered_ground(sky.shape)).mean() > _SCHEDULE.entering_area
+    if _is_due(age_s, sky, unseen, allowed) or (may_be_roof and age_s >= _SCHEDULE.entering_interval_s):
         opinion = opinion.update(_run(model, scene), scene)
         allowed, _ = opinion.allow(scene)
     return opinion, allowed

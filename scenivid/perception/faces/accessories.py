@@ -15,7 +15,9 @@ from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
 from scenivid.perception.faces.cover import Cover
+from scenivid.perception.faces.eyewear import Eyewear, Glasses, KnownGlasses, sight_glasses
 from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.glasses import rate_opaque
 from scenivid.perception.faces.head import Head
 
 _BEARD = (0.12, 0.55)
@@ -23,7 +25,6 @@ _BEARD_AT_ONCE = 0.9  # replaces the second for a single view, in which a shadow
 _SEVERAL = (1, 3)  # a ramp of the views between the two
 _GLASSES = (0.2, 0.82)
 _DARK_LENSES = (0.2, 0.6)
-_HIDDEN_EYES = (0.6, 0.2)  # `Head.parsed_eyes`; dark lenses would erase eyes that lie only in a shadow
 _WITHOUT_MESH = 0.15  # the weight of a profile or of the back of a head, which may show neither
 _MEMORY = 8.0  # the most views that are averaged, so that glasses can be taken off
 _SPACING_S = 0.06  # the least time until the next view, for each view so far
@@ -50,25 +51,26 @@ class Accessories:
     """The presentation time of the last view."""
     known_beard: bool | None = None
     """What a survey of the whole video has decided. It overrides `evidence`."""
+    eyewear: Eyewear = Eyewear()
+    """The same for glasses."""
 
     @classmethod
     def combine(cls, views: Sequence[Accessories], weights: Sequence[float]) -> Accessories:
         """Decide from single views of one person, in different shots."""
         trait_weights = np.array([view.views for view in views]) * np.array(weights)[:, None]
         evidence = np.average([view.evidence for view in views], 0, trait_weights)
-        return cls(evidence=evidence, views=np.full(len(evidence), float(len(views)))).decide(1.0)
+        usual = cls(evidence=evidence, views=np.full(len(evidence), float(len(views)))).decide(1.0)
+        sightings = [(view.time_s, view.eyewear.sighted) for view in views if view.eyewear.sighted]
+        return replace(usual, eyewear=Eyewear(KnownGlasses.of(sightings, usual.kind_of_glasses)))
 
-    def adopt(self, known: Accessories | None) -> Accessories:
-        """Take the beard from `combine`, and the glasses until a clear view of this shot contradicts them."""
-        if known is None or self.views.any():
-            return replace(self, known_beard=known.beard.on if known else None)
-        return Accessories(
-            glasses=Fader(known.glasses.on),
-            dark_lenses=Fader(known.dark_lenses.on),
-            evidence=known.evidence,
-            views=np.full(len(self.views), _WITHOUT_MESH),
-            known_beard=known.beard.on,
-        )
+    def adopt(self, known: Accessories | None, time_s: float) -> Accessories:
+        """Take over the result of `combine`, in the frame with this presentation time."""
+        eyewear = self.eyewear.adopt(known.eyewear.known if known else None, time_s)
+        return replace(self, known_beard=known.beard.on if known else None, eyewear=eyewear)
+
+    @property
+    def kind_of_glasses(self) -> Glasses:
+        return "dark" if self.dark_lenses.on else "clear" if self.glasses.on else "none"
 
     @property
     def may_wear_glasses(self) -> bool:
@@ -77,18 +79,25 @@ class Accessories:
 
     def add_view(self, head: Head, has_mesh: bool, time_s: float) -> Accessories:
         """Add a view unless it follows the last too soon. It says nothing about a part that is covered."""
-        if 0 < time_s - self.time_s < _SPACING_S * (1 + (self.views * (1 - self.doubt)).max()):
+        settled = 0 if self.eyewear.may_change else (self.views * (1 - self.doubt)).max()
+        if 0 < time_s - self.time_s < _SPACING_S * (1 + settled):
             return self
         weights = np.full(len(self.views), _WITHOUT_MESH)
         cover = Cover.find(head)
         seen = classify_accessories(head, cover)
+        sighted = None
         if has_mesh:
-            seen[2] *= ramp(head.parsed_eyes.min(), *_HIDDEN_EYES)
             uncovered = head.at(head.visible * (1 - cover.things), head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
+            sighted = sight_glasses(head, *seen[1:]) if weights[1] == 1 else None
+            opaque = rate_opaque(head)
+            seen[2] *= opaque
+            if sighted == "dark" and opaque < 1:
+                sighted = None
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, seen, weights / views)
-        return replace(self, evidence=evidence, views=views, doubt=(1 - weights) * self.doubt, time_s=time_s)
+        doubt, eyewear = (1 - weights) * self.doubt, self.eyewear.add_view(sighted)
+        return replace(self, evidence=evidence, views=views, doubt=doubt, time_s=time_s, eyewear=eyewear)
 
     def forget(self, share: float) -> Accessories:
         """Discard a share of the earlier views, as in a transition."""
@@ -112,6 +121,8 @@ class Accessories:
         beard, lenses, darkness = self.evidence.tolist()
         if self.known_beard is not None:
             beard = float(self.known_beard)
+        if worn := self.eyewear.worn:
+            lenses, darkness = float(worn != "none"), float(worn == "dark")
         certain = float(lerp(_BEARD_AT_ONCE, _BEARD[1], ramp(self.views[0], *_SEVERAL)))
         glasses = follow(self.glasses, lenses, _GLASSES)
         return replace(

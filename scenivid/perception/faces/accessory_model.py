@@ -1,4 +1,4 @@
-"""Finds glasses, a beard with its cut, and a grin. weights/accessories.md is the model card."""
+"""Finds glasses and a beard with their shapes, and a grin. weights/accessories.md is the model card."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.head_network import HeadNetwork
 
 WEIGHTS = Path(__file__).parents[2] / "weights" / "accessories.safetensors"
-OUTPUTS = "beard", "glasses", "dark_lenses", "chin", "cheeks", "grin"
-"""Each is one logit. A moustache counts as a beard, and a grin is a smile that shows teeth. `dark_lenses`
-presumes glasses, `chin` presumes a beard, and `cheeks` presumes a beard on the chin."""
+OUTPUTS = "beard", "glasses", "dark_lenses", "chin", "cheeks", "grin", "round", "half_rim", "rimless", "thick"
+"""Each is one logit. A moustache counts as a beard, and a grin is a smile that shows teeth. `chin`
+presumes a beard, `cheeks` presumes a beard on the chin, and the last four presume glasses."""
 Cut = Literal["moustache", "goatee", "full"]
 CROP_PX = 112
 CROP_UNITS = 3.5
@@ -40,6 +40,11 @@ def classify_cut(head: Head) -> Cut:
     """The cut of the beard, if there is one."""
     chin, cheeks = _classify_uncovered(head, Cover.find(head))[3:5]
     return "moustache" if chin < _ON_CHIN else "goatee" if cheeks < _ON_CHEEKS else "full"
+
+
+def classify_rims(head: Head) -> Array:
+    """The probabilities that glasses are round, have half a rim, have none, and have a thick one."""
+    return _classify_uncovered(head, Cover.find(head))[6:]
 
 
 def rate_grin(head: Head) -> float:

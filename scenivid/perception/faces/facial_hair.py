@@ -31,7 +31,13 @@ _CHIN = slice(7, None)  # of the points along it
 _SIDES = slice(3, 7)  # the same between the chin and the corner of the jaw
 _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
 _ON_UPPER_LIP = [73, 72, 302, 303]
-_BESIDE_MOUTH = [[216, 212], [436, 432]]
+ABOVE_LIP = [[0, 37, 39, 40, 61], [0, 267, 269, 270, 291]]
+BELOW_NOSE = [[2, 97, 98, 206, 216], [2, 326, 327, 426, 436]]
+"""The edges of the largest moustache, from the middle outwards."""
+_UP_THE_LIP = np.linspace(0.05, 0.85, 9)[:, None, None, None]  # samples between them
+_PAST_CORNER = [[186, 57], [410, 287]]
+_BESIDE_MOUTH = [[[57, 212, 216], [43, 202, 210]], [[287, 432, 436], [273, 422, 430]]]
+"""Two rows across the gap between a moustache and a beard."""
 _BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
 
 _CUTS = {
@@ -43,6 +49,7 @@ _CUTS = {
 """`FacialHair.heights` of the cuts that a user can choose."""
 _LEAST_BEARD = 0.65  # the share of those that a faint full beard gets; on the cheeks, only as stubble
 _CHOSEN_DENSITY = 0.85
+_CHOSEN_THICKNESS = 0.6
 _CHOSEN_COLOUR = (0.4, 0.33, 0.3)  # if no beard was filmed, and no hair shows
 
 _HAIRY = (0.35, 0.75)  # the parser's probability
@@ -56,7 +63,8 @@ _UNDER_CHIN = 0.4  # the log brightness that the shadow of the head takes
 _HANGING = (0.25, 0.4)  # `FacialHair.length`
 _HIDES_JAW = (0.2, 0.5)  # `FacialHair.heights` on the chin
 _ON_LIP = (0.0, 0.1)  # `Head.beard` from which there is a moustache, as on nearly every beard
-_FULL_LIP = (0.15, 0.55)  # its contrast divided by the beard's, from a thin one to a thick one
+_FULL_LIP = (0.25, 0.95)  # the covered share of the lip, from a thin one to a thick one
+_WHISKERED = (0.3, 0.8)  # as `_COVERED`, around the mouth, where hair is sparser
 _UNMIXING = 1.25  # a power of the hair's contrast with the skin, which shows through it
 _GREYNESS = 2.2  # the weight of lost redness in the contrast with the skin, beside lost brightness
 _DENSE = (-0.1, 1.0)  # that contrast from stubble to hair that hides the skin
@@ -106,6 +114,8 @@ class FacialHair:
     """0 for a thin line of hair."""
     tuft: float = 0.0
     """1 for a goatee that is too short or too sparse to have an outline."""
+    joined: float = 0.0
+    """1 if the moustache runs down into the beard."""
 
     @property
     def cut(self) -> Cut:
@@ -158,7 +168,7 @@ def update_facial_hair(
         seen = _measure(head, cut, views=float(has_mesh))
         seen = replace(seen, heights=_CUTS[cut], stubble=0 * seen.stubble, tuft=0.0)
         seen = replace(seen, moustache=1, density=max(seen.density, _CHOSEN_DENSITY))
-        seen = replace(seen, moustache_thickness=seen.density)
+        seen = replace(seen, moustache_thickness=_CHOSEN_THICKNESS, joined=float(cut == "full"))
     elif before and (1 - replaced) * before.views >= _CLASSIFIED_VIEWS:
         seen = _measure(head, before.cut, views=float(has_mesh))
     else:
@@ -199,8 +209,12 @@ def _measure(head: Head, cut: str, views: float) -> FacialHair:
     length = float(hanging @ ramp(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
     is_tuft = cut == "goatee" and heights[_CHIN].mean() < _OUTLINED and length < _HANGING[0]
     lip = head.at(head.beard, mesh[_UPPER_LIP]).max()
-    on_lip = _merge_halves(head, _measure_contrast(head, mesh[_UPPER_LIP], cheeks)).mean()
-    beside_mouth = _merge_halves(head, ramp(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
+
+    def rate_whiskered(points: Array) -> Array:
+        return _merge_halves(head, ramp(_measure_contrast(head, points, cheeks) / own, *_WHISKERED))
+
+    on_lip = rate_whiskered(lerp(mesh[ABOVE_LIP], mesh[BELOW_NOSE], _UP_THE_LIP))[:, 1:-1].mean()
+    in_gap = rate_whiskered(mesh[_BESIDE_MOUTH].swapaxes(0, 1)).max(1).min()
 
     filmed = head.skin * head.divide_by_skin(_mean_colour(head, head.beard)) ** _UNMIXING
     shows = ramp(head.beard.max(), *_SOME_HAIR)
@@ -218,15 +232,16 @@ def _measure(head: Head, cut: str, views: float) -> FacialHair:
         stubble=stubble,
         length=length,
         moustache=1.0 if cut == "moustache" else ramp(lip, *_ON_LIP),
-        moustache_width=max(float(beside_mouth.max()), length),
+        moustache_width=max(float(rate_whiskered(mesh[_PAST_CORNER]).mean()), length),
         density=max(density, length),
         colour=relative,
         whiteness=whiteness,
         is_distinct=shows * _differs_from_hair(head, colour, has_colour * saturation / skin),
         views=views,
         overhang=ramp(float(head.probability(FACIAL_HAIR, mesh[_ON_UPPER_LIP]).mean()), *_HAIRY),
-        moustache_thickness=max(density * max(ramp(on_lip / own, *_FULL_LIP), whiteness), length),
+        moustache_thickness=max(ramp(on_lip, *_FULL_LIP), density * whiteness, length),
         tuft=float(is_tuft),
+        joined=float(heights[_CHIN].mean() > _OUTLINED) * max(float(in_gap), whiteness, length),
     )
 
 

@@ -22,11 +22,17 @@ from scenivid.perception.faces.head import Head, parser_view, regrid
 from scenivid.perception.faces.headwear import Headwear, update_headwear
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, update_traits
-from scenivid.perception.faces.visibility import Visibility, check_visibility, trusts_mesh
+from scenivid.perception.faces.visibility import (
+    Visibility,
+    check_visibility,
+    is_blurred_by_motion,
+    trusts_mesh,
+)
 from scenivid.perception.people import PeopleModels
 
 _PARSER_CHANGE = (-0.3, 0.8)
 """Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
+_LONGEST_BLUR_S = 0.21
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,6 +54,8 @@ class Observation:
     headwear: Headwear | None = None
     remainder: Remainder | None = None
     """None while nothing of the face is drawn."""
+    blurred_s: float = 0.0
+    """The time for which `bridge_blur` has kept all this."""
 
     @property
     def feature_opacity(self) -> float:
@@ -65,7 +73,20 @@ def carry_observation(before: Observation | None, track: FaceTrack, parts: Array
     if before is None:
         assert parts is not None
         return Observation(track, _regrid(parts, track, None), EyePlaces.on_mesh(track.face))
-    return replace(before, track=track, parts=_filter_parts(before.parts, parts, track))
+    return replace(before, track=track, parts=_filter_parts(before.parts, parts, track), blurred_s=0.0)
+
+
+def bridge_blur(before: Observation, track: FaceTrack, elapsed_s: float) -> Observation | None:
+    """The last features of a briefly blurred face, moved with its head; None for any other face.
+
+    The models would take the blur for a cover, and leave the face without its eyes.
+    """
+    blurred_s = before.blurred_s + elapsed_s
+    is_blurred = is_blurred_by_motion(before.track.face, track, before.visibility, elapsed_s)
+    if not is_blurred or before.replaced or blurred_s > _LONGEST_BLUR_S:
+        return None
+    carried = carry_observation(before, track.expire(), None)
+    return replace(carried, eyes=EyePlaces.on_mesh(track.face), blurred_s=blurred_s)
 
 
 def observe(

@@ -10,13 +10,14 @@ from scenivid.perception.matte import Matte
 from scenivid.perception.scene_model import SceneClass
 
 _CHEST = np.mgrid[-1.2:1.2:5j, 2.4:4.8:5j].reshape(2, -1).T  # probes in head coordinates
-# The scene model's probability of a thing. Both are needed: a person can hide either behind what they hold.
+_CROWN = np.mgrid[-0.7:0.7:5j, -1.4:-0.8:3j].reshape(2, -1).T
+# The scene model's probability of a thing. The face alone proves nothing, since a cup may hide it.
 _ON_FACE = 0.35
-_ON_CHEST = 0.8
+_ON_REST = 0.8
 
 
 def is_toy(head: Head, matte: Matte | None) -> bool:
-    """Whether a face and the body below it are parts of a thing. Without the scene model, none is."""
+    """Whether a face is part of a thing, as are its body or, if a hand holds that, its crown."""
     if matte is None or matte.scene is None:
         return False
     things = matte.scene.classes[SceneClass.THING] * matte.scene.trust
@@ -25,4 +26,4 @@ def is_toy(head: Head, matte: Matte | None) -> bool:
     def measure(probes: Array) -> float:
         return float(sample_at(things, (map_points(head.face.matrix, probes) + 0.5) * scale - 0.5).mean())
 
-    return measure(head.probes) > _ON_FACE and measure(_CHEST) > _ON_CHEST
+    return measure(head.probes) > _ON_FACE and max(measure(_CHEST), measure(_CROWN)) > _ON_REST

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.colour import LUMA
+from scenivid.imaging.colour import LUMA, OPPONENTS
 from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, compose, curve, lerp
 from scenivid.imaging.ramps import ramp
@@ -70,6 +70,8 @@ _NOT_RED = 0.7  # the ratio of red to green below which lips are painted blue or
 _LIPSTICK = (1.65, 2.0)  # the lips' red divided by their green
 _WITH_LASHES = 0.45  # added to that if the eyes are made up too
 _BOLD_LIPSTICK = (0.5, 0.8)  # the difference from plain lips in log RGB; it keeps any colour
+_WARM_FROM = 0.55  # the skin's log redness or yellowness beyond which the light exaggerates the lips' own
+_WARM_GAIN = 1.6  # by this factor of the excess
 
 
 _BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)  # offsets across a brow
@@ -293,7 +295,7 @@ def _measure_all(cover: Cover, eyes: list[int]) -> FaceTraits:
     wrinkled = ramp(folds * (1 - face.smile) + furrows, *_WRINKLED)
     # Deep-set eyes under heavy brows are dark too.
     lashes *= ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS)
-    lips = _lips(cover)
+    lips = _discount_warm_light(_lips(cover), head)
     return FaceTraits(
         eye_opening=float(face.openings.max()),
         eye_tilt=face.drop([33, 263], [133, 362]) / float(face.eye_widths.mean()),
@@ -325,6 +327,13 @@ def _lips(cover: Cover) -> Array:
         return np.asarray(usual)
     order = np.argsort(colours[:, 1] - colours[:, 0], kind="stable")
     return np.asarray(colours[order[: round(_REDDEST * len(order))]].mean(0))
+
+
+def _discount_warm_light(lips: Array, head: Head) -> Array:
+    """Their colour in white light. Under a warm lamp, bare lips look painted."""
+    gains = 1 + _WARM_GAIN * (-head.white[1:] - _WARM_FROM).clip(0)
+    brightness, *hues = OPPONENTS @ np.log(lips)
+    return np.asarray(np.exp(np.linalg.solve(OPPONENTS, [brightness, *(hues / gains)])))
 
 
 def _rate_lipstick(lips: Array, lashes: float) -> float:

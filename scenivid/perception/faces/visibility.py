@@ -24,7 +24,7 @@ import numpy as np
 from scenivid.imaging.geometry import Array, ellipse
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import EyePlaces, ParsedEyes
-from scenivid.perception.faces.face import LIPS, OUTWARDS
+from scenivid.perception.faces.face import LIPS, OUTWARDS, Face
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
@@ -55,8 +55,10 @@ _CUT_OFF = 1.0  # head units below the lips within which the frame cuts off the 
 _ON_CHEEK = (0.9, 0.7)  # the probability of the face at the mesh's lips, minus the highest one of a mouth
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
-_CLEAR = 8.0  # the logit from which a face that isn't turned doesn't waver between two treatments
+_CLEAR = 7.0  # the logit from which a face that isn't turned doesn't waver between two treatments
 _UNCOVERING = 0.25  # the `FaceTrack.change` of a hand that leaves such a face
+_COVERING = 0.3  # the same of one that arrives; a blur changes a face less
+_BLURRING = 2.0  # the speed of a head that can be blurred, in head units a second
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
 _SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn has about 0.15
 _MOVED = 0.45  # the sum of that over which a head keeps a treatment without evidence; three frames of a turn
@@ -155,6 +157,15 @@ def trusts_mesh(track: FaceTrack, before: Visibility) -> bool:
     return before.mesh.follow(
         min(ramp(track.presence, *_PRESENCE), ramp(abs(track.face.pitch), *_PITCH)), 0
     ).on
+
+
+def is_blurred_by_motion(before: Face, track: FaceTrack, drawn: Visibility, elapsed_s: float) -> bool:
+    """Whether a drawn face has lost its landmarks only because the head moves. A cover changes it more."""
+    if not (drawn.form.on and drawn.mesh.on) or trusts_mesh(track, drawn):
+        return False
+    speed = np.linalg.norm(track.face.centre - before.centre) / before.unit / elapsed_s
+    is_frontal = abs(before.yaw) < _CLEAR_YAW
+    return bool(is_frontal and speed > _BLURRING and track.change < _COVERING and track.surprise < _ADRIFT)
 
 
 def check_visibility(

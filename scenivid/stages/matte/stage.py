@@ -19,6 +19,7 @@ from scenivid.perception.scene_map import SceneMap, map_size
 from scenivid.perception.scene_model import SceneModel
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
+from scenivid.stages.matte.limbs import LimbTrack
 from scenivid.stages.matte.scene_tracking import SceneTrack, SurveyedMaps
 from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
@@ -41,6 +42,7 @@ class _Observation:
     """As from `matte_planes`."""
     faces: Plane
     scene: SceneTrack | None
+    limbs: LimbTrack | None
 
 
 class EstimateMatte(Stage):
@@ -107,9 +109,10 @@ class EstimateMatte(Stage):
         seen, has_inset = None, False
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            seen = self._observe(source, image, None, with_mirror_image=True)
+            seen = self._observe(source, image, None, None, with_mirror_image=True)
             track = start(image, seen.planes, self._holds)
-            self._state = replace(track, faces=seen.faces if self._marks_faces else None, scene=seen.scene)
+            faces = seen.faces if self._marks_faces else None
+            self._state = replace(track, faces=faces, scene=seen.scene, limbs=seen.limbs)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             has_inset = self._marks_faces and _has_new_inset(self._state.image, track)
@@ -117,6 +120,8 @@ class EstimateMatte(Stage):
             replaced = handover.content if handover else 0.0
             if replaced:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(replaced)))
+            if replaced or (handover and handover.light):  # anything may now have the colour of skin
+                track = replace(track, limbs=None)
             renews_scene = False
             if track.scene:
                 time_s = float(source.pts[0])
@@ -125,11 +130,11 @@ class EstimateMatte(Stage):
                 track = replace(track, scene=scene.update(recalled) if recalled else scene)
                 renews_scene = recalled is not None or scene.is_old(self._surveyed)
             if renews_scene or track.needs_observation(self._interval, self._is_painted):
-                seen = self._observe(source, image, track.scene)
+                seen = self._observe(source, image, track.scene, track.limbs)
                 faces = seen.faces if self._marks_faces else None
                 if faces is not None and track.faces is not None:
                     faces = lerp(track.faces, faces, _FACES_WEIGHT)
-                track = replace(track, faces=faces, scene=seen.scene)
+                track = replace(track, faces=faces, scene=seen.scene, limbs=seen.limbs)
                 self._state = update(track, seen.planes, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
@@ -146,9 +151,10 @@ class EstimateMatte(Stage):
         source: Clip | StoredClip,
         image: Plane,
         scene: SceneTrack | None,
+        limbs: LimbTrack | None,
         with_mirror_image: bool = False,
     ) -> _Observation:
-        """Run the parser. `image` has the size of the matte, and `scene` has been carried to this frame."""
+        """Run the parser. `image` has the size of the matte, and the tracks were carried to this frame."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
         classes = self._parser(rgb)
         faces = classes[people_parser.FACE].copy()
@@ -156,9 +162,13 @@ class EstimateMatte(Stage):
             classes = (classes + self._parser(cv.flip(rgb, 1))[..., ::-1]) / 2
         scene = self._renew_scene(source, scene, classes)
         if scene:
+            if self._is_painted and scene.observed_s == scene.time_s:
+                limbs = LimbTrack.observe(limbs, image, scene.map, classes)
+            elif limbs:
+                limbs = replace(limbs, parsed=classes[people_parser.SKIN].copy())
             scene = scene.compare(classes)
             classes = scene.map.restore_tattoos(scene.map.overrule(classes), image)
-        return _Observation(matte_planes(classes), faces, scene)
+        return _Observation(matte_planes(classes), faces, scene, limbs)
 
     def _renew_scene(
         self, source: Clip | StoredClip, scene: SceneTrack | None, classes: Plane

@@ -26,6 +26,7 @@ from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.perception.scene_model import SceneClass
 from scenivid.stages.matte.hold import Backdrop, rate_certainty
+from scenivid.stages.matte.limbs import LimbTrack
 from scenivid.stages.matte.scene_tracking import SceneTrack
 
 INTERVAL = 4
@@ -80,6 +81,8 @@ class MatteTrack(MaskTrack):
     faces: Plane | None = None
     """As in `Matte`."""
     scene: SceneTrack | None = None
+    limbs: LimbTrack | None = None
+    """None unless the skin gets a paint."""
 
     @property
     def is_early(self) -> bool:
@@ -91,7 +94,8 @@ class MatteTrack(MaskTrack):
         """The result for this frame."""
         matte = Matte(*smoothstep(self.shown, *_CONTRAST))
         scene = self.scene.map if self.scene else None
-        return replace(matte, faces=self.faces, scene=scene)
+        matte = replace(matte, faces=self.faces, scene=scene)
+        return self.limbs.add_to(matte, self.image) if self.limbs and scene else matte
 
     def needs_observation(self, interval: int, is_painted: bool = False) -> bool:
         """Whether the parser should run on this frame. `is_painted` says that the skin gets a paint."""
@@ -126,7 +130,8 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     around = gaussian_blur(cv.dilate(mismatch, square_kernel(1)), MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
     faces = None if track.faces is None else sampler.linear(track.faces)
-    return replace(track.carry(estimate, shown, motion), image=image, stale=stale, faces=faces)
+    limbs = track.limbs.advance(motion) if track.limbs else None
+    return replace(track.carry(estimate, shown, motion), image=image, stale=stale, faces=faces, limbs=limbs)
 
 
 def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted: bool = False) -> MatteTrack:

@@ -1,6 +1,8 @@
 /** The values of the option `character`: `[POINT:]KEY=VALUE,…`, and those that say who a face is: `POINT:is=POINT` or `POINT:is=other`. */
 
-export type Traits = Partial<Record<"skin" | "hair" | "eyes" | "lips" | "design" | "beard" | "glasses", string>>;
+export type Traits = Partial<
+  Record<"skin" | "hair" | "eyes" | "lips" | "design" | "beard" | "glasses" | "frames", string>
+>;
 /** The choices for the face at a `Face.point`. Those for everyone have an empty point. */
 export type Character = { point: string; traits: Traits };
 

@@ -55,6 +55,7 @@ const SWATCHES = {
   hair: ["#26222b", "#5c3a28", "#b5532c", "#e6c377", "#d5d5dc", "#e07aa0"],
   eyes: ["#33221c", "#7a4a26", "#c9902e", "#4c8c58", "#3f7cc9", "#8a5cc0"],
   lips: ["#e8909c", "#d9604c", "#c0283c", "#7a2848"],
+  frames: ["#1e1c22", "#5c3a28", "#c9a45c", "#c8ccd4", "#c0283c", "#3f7cc9"],
 };
 /** The values of the traits that aren't colours, with the keys of their labels. */
 const NAMED = {
@@ -280,6 +281,7 @@ export function FacePanel() {
         <Named name="design" />
         <Named name="beard" />
         <Named name="glasses" />
+        <Colours name="frames" />
       </fieldset>
       <div class="row last">
         {face && (
