@@ -126,6 +126,7 @@ def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monk
         page.get_by_role("group", name="Eyes").get_by_label("Another colour").fill("#123456")
     page.get_by_role("group", name="Beard").get_by_label("Goatee").check()
     page.get_by_role("group", name="Glasses").get_by_label("None").check()
+    page.get_by_role("group", name="Frames").get_by_label("#c0283c").check()
     expect(page.get_by_role("button", name="Face 1")).to_have_attribute("aria-pressed", "true")
     page.get_by_role("button", name="Done").click()
     expect(page.locator(".face")).to_have_count(0)
@@ -134,7 +135,7 @@ def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monk
     assert jobs(page)[0]["command"].endswith(
         "--auto-exposure off --keep-face 70%,60%@0"
         " --character design=round"
-        " --character '30%,60%@0:skin=#8d5a3c,eyes=#123456,beard=goatee,glasses=none'"
+        " --character '30%,60%@0:skin=#8d5a3c,eyes=#123456,beard=goatee,glasses=none,frames=#c0283c'"
     )
     page.get_by_role("radio", name="cel").check()  # it would refuse a colour for skin
     with options_sheet(page), page.expect_request(lambda sent: "@0:eyes=#123456," in (sent.post_data or "")):

@@ -23,7 +23,10 @@ from scenivid.perception.faces.head import Head
 _BEARD = (0.12, 0.55)
 _BEARD_AT_ONCE = 0.9  # replaces the second for a single view, in which a shadow can pass for one
 _SEVERAL = (1, 3)  # a ramp of the views between the two
-_GLASSES = (0.2, 0.82)
+_GLASSES = (0.2, 0.85)
+_GLASSES_AT_ONCE = 0.92
+_RESOLVED = (16, 24)  # a ramp of `Face.unit`; below it, brows and shade pass for a frame
+_UNRESOLVED = 0.925  # a factor of the evidence then, which only near certainty overcomes
 _DARK_LENSES = (0.2, 0.6)
 _WITHOUT_MESH = 0.15  # the weight of a profile or of the back of a head, which may show neither
 _MEMORY = 8.0  # the most views that are averaged, so that glasses can be taken off
@@ -94,6 +97,7 @@ class Accessories:
             seen[2] *= opaque
             if sighted == "dark" and opaque < 1:
                 sighted = None
+        seen[1] *= lerp(_UNRESOLVED, 1, max(ramp(head.face.unit, *_RESOLVED), seen[2]))
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, seen, weights / views)
         doubt, eyewear = (1 - weights) * self.doubt, self.eyewear.add_view(sighted)
@@ -123,11 +127,12 @@ class Accessories:
             beard = float(self.known_beard)
         if worn := self.eyewear.worn:
             lenses, darkness = float(worn != "none"), float(worn == "dark")
-        certain = float(lerp(_BEARD_AT_ONCE, _BEARD[1], ramp(self.views[0], *_SEVERAL)))
-        glasses = follow(self.glasses, lenses, _GLASSES)
+        several = ramp(self.views[:2], *_SEVERAL)
+        bearded, bespectacled = lerp((_BEARD_AT_ONCE, _GLASSES_AT_ONCE), (_BEARD[1], _GLASSES[1]), several)
+        glasses = follow(self.glasses, lenses, (_GLASSES[0], bespectacled))
         return replace(
             self,
-            beard=follow(self.beard, beard, (_BEARD[0], certain)),
+            beard=follow(self.beard, beard, (_BEARD[0], bearded)),
             glasses=glasses,
             dark_lenses=follow(self.dark_lenses, glasses.on * darkness, _DARK_LENSES),
         )

@@ -28,7 +28,7 @@ _DEPTHS = (0.3, 0.55)  # the range of `Rims.depth`; drawn eyes need the least
 _DECIDED = (0.2, 0.8)  # a ramp of the model's probability of a shape
 _UNMIXING = (1.8, 1.5)  # a power of the contrast of a wire and of a thick rim, which blur mixes with the skin
 _SHOWS = (0.15, 0.25)  # a ramp of that contrast; a fainter frame gets the plain colour
-_SKIN_RANGE = np.array([0.9, 0.35, 0.4], np.float32)
+_SKIN_RANGE = np.array([0.72, 0.35, 0.4], np.float32)
 """How far the skin behind a clear lens may differ from the lit cheek, in the units of `Head.relative`."""
 _OPAQUE = (0.75, 1.0)  # a ramp of a lens's difference in those ranges
 _HIDDEN_EYES = (0.6, 0.2)  # the same for `Head.parsed_eyes`
