@@ -35,27 +35,33 @@ def follow(known, sightings, start_s=0.0):
 
 def test_a_single_sighting_of_the_survey_invents_nothing():
     sightings = list(enumerate(["none", "dark", "none", "none", "dark"]))
-    assert KnownGlasses.of(sightings, "none").kinds == {"none"}
+    assert KnownGlasses.of(sightings, False, False).kinds == {"none"}
 
 
 def test_without_a_sighting_all_views_decide():
-    assert KnownGlasses.of([], "clear").expect(7.0) == "clear"
+    assert KnownGlasses.of([], True, False).expect(7.0) == "clear"
 
 
 def test_an_excerpt_begins_with_the_glasses_of_its_time():
-    known = KnownGlasses.of(list(enumerate(["dark", "dark", "none", "none"])), "none")
+    known = KnownGlasses.of(list(enumerate(["dark", "dark", "none", "none"])), False, True)
     assert [follow(known, [None], start_s) for start_s in (0.4, 2.6)] == [["dark"], ["none"]]
 
 
 def test_one_sighting_changes_to_glasses_that_the_survey_has_seen():
-    known = KnownGlasses.of(list(enumerate(["dark", "dark", "none", "none"])), "none")
+    known = KnownGlasses.of(list(enumerate(["dark", "dark", "none", "none"])), False, True)
     assert follow(known, [None, "none", None]) == ["dark", "none", "none"]
 
 
 def test_any_other_change_needs_three_sightings_in_a_row():
-    known = KnownGlasses.of([], "clear")
+    known = KnownGlasses.of([], True, False)
     assert set(follow(known, ["dark", "dark", None, "dark", "dark", "clear"])) == {"clear"}
     assert follow(known, 3 * ["none"]) == ["clear", "clear", "none"]
+
+
+def test_a_doubtful_tint_brings_the_usual_lenses_and_changes_none():
+    known = KnownGlasses.of(list(enumerate(["none", "none", "tinted", "dark"])), False, True)
+    assert follow(known, ["tinted"]) == ["dark"]
+    assert set(follow(KnownGlasses.of([], True, False), 5 * ["tinted"])) == {"clear"}
 
 
 @pytest.mark.parametrize(("unit", "sighted"), [(14, None), (36, "clear")])

@@ -115,6 +115,14 @@ def parsed_share(face: Face, character: Character) -> float:
     return max(1 - erasure_of(character.visibility.form) ** 2, turned)
 
 
+def draw_known_beard(cel: Cel, character: Character, palette: FacePalette) -> None:
+    """On a head that keeps its filmed features, whose skin's paint would thin a surveyed or chosen beard."""
+    matte, attire = character.matte, character.attire
+    if matte.facial_hair and character.undrawn and (attire.role.facial_hair or attire.cut):
+        beard = cel.through(matte.grid.view.matrix).region(edge_distance(matte.beard))
+        cel.paint(beard, mix_beard(matte.facial_hair, matte, palette), character.undrawn * attire.beard)
+
+
 def draw_stubble(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
     """Sparse hair as a translucent tone, on a cel that is clipped to the skin."""
     matte = character.matte

@@ -29,7 +29,7 @@ _ROUND_EDGE = (1.2, 0.8)  # in those radii
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
 _SIGMA = 0.11  # a blur that joins its patches
 _LIKENESS = (0.2, 0.95)  # a pixel's difference from the skin, divided by that of the beard
-_NEARER = (0.25, 0.5)  # the same divided by the sum of its differences from both
+_NEARER = (0.2, 0.4)  # the same divided by the sum of its differences from both
 _GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # how far light and shadow move a beard's `Head.relative`
 
 # The shares of labels.
@@ -62,7 +62,7 @@ def find_beard(
 
     hairy = labels[Label.BEARD] * ramp(from_skin / (np.linalg.norm(own / _GAMUT).item() + 1e-3), *_LIKENESS)
     if attire.role.facial_hair and attire.cut is None:
-        akin = ramp(from_skin / (from_skin + from_hair + 1e-3), *_NEARER)
+        akin = ramp(from_skin / (from_skin + from_hair + 1e-3), *_NEARER) * ramp(from_hair, *IN_GAMUT)
         hairy = np.maximum(hairy, akin * _place_cut(head, labels, hair.cut))
     beard = outline(hairy)
     marked = ramp(beard, *_POSSIBLE) * ramp(from_hair, *IN_GAMUT)

@@ -59,6 +59,8 @@ class Character:
     designs: Mapping[Design, float]
     """The result of `cast_design`."""
     choices: CharacterChoices
+    undrawn: float = 0.0
+    """How far this is a head that keeps its filmed features, although the user hasn't kept it."""
 
 
 def update_character(
@@ -102,7 +104,7 @@ def update_character(
         matte_age = before.matte_age + (not track.held)
     else:
         previous = before.matte.moved(head.grid, track.slip) if before else None
-        matte = measure_matte(head, labels, seen, visibility, attire, previous, presence)
+        matte = measure_matte(head, labels, seen, visibility, attire, previous)
         matte_age = 0
     jaw = matte.jaw
     if before and before.visibility.jaw_level:
@@ -126,6 +128,7 @@ def update_character(
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
         designs=cast_design(before.designs if before else {}, traits, is_changing, step),
         choices=choices,
+        undrawn=presence - painted,
     )
 
 

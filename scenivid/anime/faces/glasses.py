@@ -22,7 +22,7 @@ from scenivid.perception.faces.visibility import opacity_of
 _ANGLES = np.linspace(0, 2 * np.pi, 49)  # around a lens, from the bottom inwards
 _CIRCLE = np.column_stack([-np.sin(_ANGLES), np.cos(_ANGLES)])
 _UPPER_RIM = slice(12, 37)
-_CORNERS = (0.5, 0.92)  # a power of that circle's coordinates, for a square lens and for a round one
+_CORNERS = (0.6, 0.95)  # a power of that circle's coordinates, for a square lens and for a round one
 _MIDDLE = 0.54
 _HALF_WIDTH = 0.43
 _TAPER = (0.07, 0.02)  # the share by which each narrows towards the bottom
@@ -37,7 +37,7 @@ _SIDE_MARGINS = (0.12, 0.1)  # by which a lens in profile reaches beyond its eye
 _SIDE_TEMPLE = np.array([(0.0, -0.1), (0.55, -0.1), (1.15, -0.02)])  # from the rear of that lens
 _SIDE_BRIDGE = curve([(0.0, -0.06), (-0.11, -0.1), (-0.22, -0.05)])  # from its front
 _WIRE = 0.55
-_THICK_UNITS = 0.075  # the widths of a wire frame, and of a thick one in head units
+_THICK_UNITS = 0.055  # the widths of a wire frame, and of a thick one in head units
 _LOWER_RIM = 0.8  # a factor of the latter at the bottom
 _OUTLINES = (0.55, 1.2)  # added to each by the lines on both its sides
 _LINE = 0.45  # a factor of its RGB, for those lines

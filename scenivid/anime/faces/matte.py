@@ -175,12 +175,8 @@ def measure_matte(
     visibility: Visibility,
     attire: Attire,
     before: SkinMatte | None,
-    presence: float,
 ) -> SkinMatte:
-    """The matte of one frame, given that of the previous one.
-
-    `visibility` is what is drawn, and `presence` is the level of its skin even on an undrawn head.
-    """
+    """The matte of one frame, given that of the previous one. `visibility` is what is drawn."""
     jaw, ears = (before.jaw, before.ears) if before else (None, ())
     facial_hair = before.facial_hair if before and attire.filmed_beard else None
     glasses = before.glasses if before and attire.glasses else None
@@ -199,8 +195,7 @@ def measure_matte(
     zones = find_zones(head, labels, seen.eyes, visibility, attire)
     beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
-        is_known = attire.role.facial_hair or attire.cut  # then even an undrawn head gets it
-        reach = (presence if is_known else visibility.skin.level) * _extent(head, _BEARD_REACH)
+        reach = visibility.skin.level * _extent(head, _BEARD_REACH)
         beard, whiskers = find_beard(head, labels, facial_hair, attire, erasure_of(visibility.form), reach)
         whiskers *= attire.filmed_beard
     matte = _classify(head, labels, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)

@@ -12,6 +12,7 @@ import numpy as np
 
 from scenivid.anime.faces.beard import (
     draw_goatee,
+    draw_known_beard,
     draw_stubble,
     draw_whiskers,
     mix_beard,
@@ -115,6 +116,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square_kernel(_SPILL * matte.grid.unit))
     cover = _cover(small, character, skin, around, tone)
     grid = cel.through(matte.grid.view.matrix)
+    draw_known_beard(cel, character, palette)
     if not cover.values.size:  # the head keeps its filmed features, or its skin is outside the frame
         cel.paint(grid.image(matte.traced), palette.line)
         return cel.clipped(Mask())

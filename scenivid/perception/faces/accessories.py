@@ -15,7 +15,7 @@ from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
 from scenivid.perception.faces.cover import Cover
-from scenivid.perception.faces.eyewear import Eyewear, Glasses, KnownGlasses, sight_glasses
+from scenivid.perception.faces.eyewear import Eyewear, KnownGlasses, sight_glasses
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.glasses import rate_opaque
 from scenivid.perception.faces.head import Head
@@ -28,6 +28,7 @@ _GLASSES_AT_ONCE = 0.92
 _RESOLVED = (16, 24)  # a ramp of `Face.unit`; below it, brows and shade pass for a frame
 _UNRESOLVED = 0.925  # a factor of the evidence then, which only near certainty overcomes
 _DARK_LENSES = (0.2, 0.6)
+_DARK_SHARE = 0.5  # of the surveyed views with glasses, from which those are sunglasses
 _WITHOUT_MESH = 0.15  # the weight of a profile or of the back of a head, which may show neither
 _MEMORY = 8.0  # the most views that are averaged, so that glasses can be taken off
 _SPACING_S = 0.06  # the least time until the next view, for each view so far
@@ -64,16 +65,13 @@ class Accessories:
         evidence = np.average([view.evidence for view in views], 0, trait_weights)
         usual = cls(evidence=evidence, views=np.full(len(evidence), float(len(views)))).decide(1.0)
         sightings = [(view.time_s, view.eyewear.sighted) for view in views if view.eyewear.sighted]
-        return replace(usual, eyewear=Eyewear(KnownGlasses.of(sightings, usual.kind_of_glasses)))
+        is_dark = bool(evidence[2] > _DARK_SHARE * evidence[1])
+        return replace(usual, eyewear=Eyewear(KnownGlasses.of(sightings, usual.glasses.on, is_dark)))
 
     def adopt(self, known: Accessories | None, time_s: float) -> Accessories:
         """Take over the result of `combine`, in the frame with this presentation time."""
         eyewear = self.eyewear.adopt(known.eyewear.known if known else None, time_s)
         return replace(self, known_beard=known.beard.on if known else None, eyewear=eyewear)
-
-    @property
-    def kind_of_glasses(self) -> Glasses:
-        return "dark" if self.dark_lenses.on else "clear" if self.glasses.on else "none"
 
     @property
     def may_wear_glasses(self) -> bool:
@@ -92,11 +90,9 @@ class Accessories:
         if has_mesh:
             uncovered = head.at(head.visible * (1 - cover.things), head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
-            sighted = sight_glasses(head, *seen[1:]) if weights[1] == 1 else None
             opaque = rate_opaque(head)
+            sighted = sight_glasses(head.face, seen[1], seen[2], opaque) if weights[1] > 0.5 else None
             seen[2] *= opaque
-            if sighted == "dark" and opaque < 1:
-                sighted = None
         seen[1] *= lerp(_UNRESOLVED, 1, max(ramp(head.face.unit, *_RESOLVED), seen[2]))
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, seen, weights / views)

@@ -11,14 +11,17 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Literal
 
-from scenivid.perception.faces.head import Head
-from scenivid.perception.faces.traits import is_clear_view
+from scenivid.perception.faces.face import Face
 
 Glasses = Literal["none", "clear", "dark"]
+Sighting = Literal["none", "clear", "dark", "tinted"]
+"""The last shows glasses, but not which."""
 
 _LARGE = 20
 """The `Face.unit` from which the model sees a wire frame."""
-_CERTAIN = 0.95
+_MOST_YAW = 0.9
+"""In radians. A profile hides most of one."""
+_CERTAIN = 0.92
 """A probability."""
 _PROOF = 3
 """Successive sightings that prove a change which the survey has missed."""
@@ -30,13 +33,17 @@ class KnownGlasses:
 
     sightings: tuple[tuple[float, Glasses], ...]
     """At least one, each with its presentation time."""
+    lenses: Glasses
+    """What a tinted sighting stands for."""
 
     @classmethod
-    def of(cls, sightings: Sequence[tuple[float, Glasses]], usual: Glasses) -> KnownGlasses:
-        """Keep the kinds that two successive sightings show. `usual` is the verdict of all views together."""
-        ordered = sorted(sightings)
+    def of(cls, sightings: Sequence[tuple[float, Sighting]], is_worn: bool, is_dark: bool) -> KnownGlasses:
+        """Keep the kinds that two successive sightings show. The flags are the verdict of all views."""
+        lenses: Glasses = "dark" if is_dark else "clear"
+        usual: Glasses = lenses if is_worn else "none"
+        ordered = [(time_s, lenses if one == "tinted" else one) for time_s, one in sorted(sightings)]
         kinds = {usual} | {first for (_, first), (_, second) in pairwise(ordered) if first == second}
-        return cls(tuple(one for one in ordered if one[1] in kinds) or ((0.0, usual),))
+        return cls(tuple(one for one in ordered if one[1] in kinds) or ((0.0, usual),), lenses)
 
     @property
     def kinds(self) -> set[Glasses]:
@@ -54,7 +61,7 @@ class Eyewear:
     known: KnownGlasses | None = None
     worn: Glasses | None = None
     """Both are None unless a survey knows the person."""
-    sighted: Glasses | None = None
+    sighted: Sighting | None = None
     """What the latest view shows, if it is a sighting."""
     streak: int = 0
     """The number of successive views that show it."""
@@ -67,20 +74,20 @@ class Eyewear:
     def adopt(self, known: KnownGlasses | None, time_s: float) -> Eyewear:
         return self if known == self.known else Eyewear(known, known.expect(time_s) if known else None)
 
-    def add_view(self, sighted: Glasses | None) -> Eyewear:
-        after = replace(self, sighted=sighted, streak=self.streak + 1 if sighted == self.sighted else 1)
-        if self.known and sighted and (sighted in self.known.kinds or after.streak >= _PROOF):
-            return replace(after, worn=sighted)
-        return after
+    def add_view(self, sighted: Sighting | None) -> Eyewear:
+        if self.known is None:
+            return replace(self, sighted=sighted)
+        if sighted == "tinted":
+            sighted = self.known.lenses if self.worn == "none" else self.worn
+        streak = self.streak + 1 if sighted == self.sighted else 1
+        is_proven = sighted in self.known.kinds or streak >= _PROOF
+        return Eyewear(self.known, sighted if sighted and is_proven else self.worn, sighted, streak)
 
 
-def sight_glasses(head: Head, glasses: float, dark: float) -> Glasses | None:
-    """What a head with uncovered eyes shows for certain, given the accessory model's probabilities."""
-    if head.face.unit < _LARGE or not is_clear_view(head):
+def sight_glasses(face: Face, glasses: float, dark: float, opaque: float) -> Sighting | None:
+    """What uncovered eyes show for certain, given the model's probabilities and `rate_opaque`."""
+    if face.unit < _LARGE or abs(face.yaw) > _MOST_YAW or 1 - _CERTAIN <= glasses <= _CERTAIN:
         return None
-    chances: dict[Glasses, float] = {
-        "none": 1 - glasses,
-        "clear": glasses * (1 - dark),
-        "dark": glasses * dark,
-    }
-    return next((kind for kind, chance in chances.items() if chance > _CERTAIN), None)
+    if glasses < _CERTAIN:
+        return "none"
+    return "dark" if dark * opaque > _CERTAIN else "clear" if dark < 1 - _CERTAIN else "tinted"

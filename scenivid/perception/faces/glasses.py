@@ -25,6 +25,7 @@ _ACROSS_BRIDGE = np.dstack(np.meshgrid(np.linspace(-0.04, 0.04, 5), np.linspace(
 _NOSE_ROOT = 6  # the mesh point from which those count
 _COVERED = (0.2, 0.6)  # a ramp of the parser's probability
 _DEPTHS = (0.3, 0.55)  # the range of `Rims.depth`; drawn eyes need the least
+_RIM = 0.04  # which the parser leaves out of that
 _DECIDED = (0.2, 0.8)  # a ramp of the model's probability of a shape
 _UNMIXING = (1.8, 1.5)  # a power of the contrast of a wire and of a thick rim, which blur mixes with the skin
 _SHOWS = (0.15, 0.25)  # a ramp of that contrast; a fainter frame gets the plain colour
@@ -97,7 +98,7 @@ def _measure(head: Head) -> Rims:
     if max(half_rim, rimless, rate_opaque(head)) < 0.5:
         probes.append(below[_RIM_ROWS])
     return Rims(
-        depth=float(np.clip(covered * _BELOW_EYE[..., 1].max(), *_DEPTHS)),
+        depth=float(np.clip(covered * _BELOW_EYE[..., 1].max() + _RIM, *_DEPTHS)),
         weight=weight,
         colour=_find_rim_colour(head.colours(np.hstack(probes))) ** lerp(*_UNMIXING, weight),
         tint=np.median(head.colours(below[_LENS_ROWS]), (0, 1)),

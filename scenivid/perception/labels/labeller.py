@@ -155,11 +155,12 @@ def _deny_skin(matte: Matte, face: Face, crop: View, size: tuple[int, int]) -> P
 def _paste_maps(matte: Matte, people: People, maps: Mapping[int, LabelMap], size: tuple[int, int]) -> Matte:
     """The matte with the skin of each map, and with no hair on that or on a hat."""
     skin, hats = np.zeros((2, *matte.size), np.float32)
-    for number, labels in maps.items():
-        seen = people.faces[number]
+    for person, seen in people.with_faces:
+        labels, worn = maps[seen.track.number], person.accessories
+        lenses = labels[Label.GLASSES] * (worn.glasses.level - worn.dark_lenses.level)  # skin shows through
         # The shape of a hand includes what it holds.
         hands = labels[Label.HAND] * (1 - _deny_skin(matte, seen.track.face, labels.grid.view, size))
-        own = ramp(labels[Label.FACE, Label.NECK] + hands, *_CERTAIN)
+        own = ramp(labels[Label.FACE, Label.NECK] + lenses + hands, *_CERTAIN)
         paste_crop(skin, own, seen, labels.grid.view, size)
         if seen.headwear:
             paste_crop(hats, seen.headwear.covered, seen, HEADWEAR_VIEW, size)

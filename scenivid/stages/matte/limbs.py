@@ -41,7 +41,7 @@ _NO_SKIN = (0.25, 0.1)
 """Ramps of a model's probability of skin, for the two counts."""
 _ONLY_SKIN = (0.55, 0.8)
 """A ramp of the share of skin among the pixels of a colour."""
-_DECOY = (0.2, 0.45)
+_DECOY = (0.1, 0.25)
 """The same for a decoy."""
 _HINTED = 0.25
 """Added to that share where a model suspects skin."""
