@@ -33,7 +33,7 @@ def film(skin, *windows, wall=GREY):
     return np.ascontiguousarray(np.moveaxis(image, 2, 0))
 
 
-def find_skin(observed, later, things=()):
+def find_skin(observed, later, things=(), parsed=()):
     """The skin of a later frame, whose models know only the body of the observed one."""
     people, skin = mark(BODY, BARE), mark(BARE)
     classes = np.zeros((len(SceneClass), *SIZE), np.float32)
@@ -41,6 +41,7 @@ def find_skin(observed, later, things=()):
     classes[SceneClass.BACKGROUND] = 1 - classes.sum(0)
     scene = SceneMap(classes[:, ::2, ::2].copy(), np.ones((48, 48), np.float32))
     parts = np.zeros((people_parser.MOUTH + 1, *SIZE), np.float32)
+    parts[people_parser.SKIN] = mark(*parsed)
     track = LimbTrack.observe(None, observed, scene, parts).advance(STILL)
     matte = track.add_to(Matte(people, people, skin, 0 * skin, scene=scene), later)
     assert (matte.subjects >= matte.people).all() and (matte.people >= matte.skin).all()
@@ -63,6 +64,11 @@ def test_a_wall_in_the_colour_of_the_skin_stays_a_wall(skin):
 def test_a_small_thing_in_that_colour_is_spared_without_hiding_the_arm():
     found = find_skin(film(SKINS[0], BUN), film(SKINS[0], BUN, ARM))
     assert found[BUN].max() == 0 and found[43, 70] > 0.9
+
+
+def test_a_beige_sweater_that_the_parser_takes_for_skin_stays_a_sweater():
+    image = film(SKINS[0], BODY)
+    assert find_skin(image, image, parsed=[BODY])[40:].max() == 0
 
 
 def test_what_touches_nobody_or_is_a_thing_is_no_limb():

@@ -57,6 +57,8 @@ _SPECK = (3.0, 8.0)
 """A ramp of a region's area in those."""
 _THING = (0.2, 0.5)
 """The same for the scene model's probability of a thing or an animal."""
+_DRESSED = (0.4, 0.7)
+"""And for clothes, which the parser takes for skin if they are beige."""
 _PRESENT = 0.5
 
 
@@ -77,7 +79,8 @@ class LimbTrack:
     def observe(cls, before: LimbTrack | None, image: Plane, scene: SceneMap, parts: Plane) -> LimbTrack:
         """Count a frame, [3, h, w], that the scene model and the parser have seen."""
         mapped = resize_linear(scene.classes[SceneClass.SKIN], image.shape[1:])
-        either = np.maximum(mapped, parts[parser.SKIN] * _rate_possible(scene, mapped.shape))
+        dressed = ramp(resize_linear(scene.classes[SceneClass.CLOTHES], mapped.shape), *_DRESSED)
+        either = np.maximum(mapped, parts[parser.SKIN] * _rate_possible(scene, mapped.shape)) * (1 - dressed)
         skin = ramp(mapped * (1 - parts[_HEAD_PARTS].sum(0)), *_SKIN)
         others = ramp(cv.dilate(either, square_kernel(1)), *_NO_SKIN)
         bins = _find_bins(image)
