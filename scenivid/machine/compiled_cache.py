@@ -28,7 +28,7 @@ _MAX_CUT_BYTES = 128 << 10
 _MAX_MATTE_BYTES = 1 << 30
 """The same for mattes: a few hours of video."""
 _MAX_ANALYSIS_BYTES = 2 << 30
-"""The same for analyses: about a quarter of an hour of video with people."""
+"""The same for analyses: about ten minutes of video with people."""
 _FOOTAGE_KEPT_S = 30 * 86400
 """Time after its last use at which an entry that is derived from footage expires."""
 _MAX_UNSAVED_BYTES = 256 << 20
