@@ -17,6 +17,8 @@ from scenivid.perception.labels.label_map import Label, LabelMap
 from scenivid.perception.labels.labeller import _paste_maps
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import HAIR, HAT, MOUTH
+from scenivid.perception.people_tracker import People
+from scenivid.perception.person import Person
 from scenivid.pixels import Clip
 
 SIZE = 160, 160
@@ -49,12 +51,12 @@ def view_head(cap, hair, parsed):
 
 def hair_at(headwear, *points):
     """What remains at these points of a matte that has hair everywhere."""
-    track = SimpleNamespace(face=FACE)
+    track = SimpleNamespace(face=FACE, number=0)
     parts = np.zeros((MOUTH + 1, 48, 48), np.float32)
     seen = Observation(track, parts, None, Visibility(Fader(True, 1.0)), headwear=headwear)
     matte = Matte(*np.ones((4, *SIZE), np.float32))
     labels = LabelMap(FINE_GRID, np.zeros((len(Label), *FINE_GRID.view.size), np.float32), FACE.matrix)
-    hair = _paste_maps(matte, SimpleNamespace(faces={0: seen}), {0: labels}, SIZE).hair
+    hair = _paste_maps(matte, People((Person(0, None, track=0),), {0: seen}), {0: labels}, SIZE).hair
     return pytest.approx([hair[point] for point in points], abs=0.05)
 
 

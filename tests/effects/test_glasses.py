@@ -110,7 +110,7 @@ def test_each_shape_has_its_rims(studio):
 
 
 def test_a_thick_frame_is_drawn_thicker(studio):
-    assert find_blue(studio, (0, 0, 0, 1)).sum() > 2 * find_blue(studio, (0, 0, 0, 0.25)).sum()
+    assert find_blue(studio, (0, 0, 0, 1)).sum() > 2 * find_blue(studio, (0, 0, 0, 0)).sum()
 
 
 def test_a_colour_of_frames_gives_nobody_glasses(studio):

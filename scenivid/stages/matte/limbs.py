@@ -34,11 +34,13 @@ _SMOOTHING = 0.7
 """A blur of the counts, in bins."""
 _KEPT = 0.6
 """The share of the counts that outlasts an observation."""
+_FLOOR = np.float32(1e-7)
+"""Keeps them from decaying into subnormal numbers, which are slow."""
 _UNSEEN = 0.1
 """Pixels that every colour counts against skin, so that a rare one is none."""
 _SKIN = (0.35, 0.65)
 _NO_SKIN = (0.25, 0.1)
-"""Ramps of a model's probability of skin, for the two counts."""
+"""Ramps of the scene model's probability of skin, for the two counts."""
 _ONLY_SKIN = (0.55, 0.8)
 """A ramp of the share of skin among the pixels of a colour."""
 _DECOY = (0.1, 0.25)
@@ -57,8 +59,8 @@ _SPECK = (3.0, 8.0)
 """A ramp of a region's area in those."""
 _THING = (0.2, 0.5)
 """The same for the scene model's probability of a thing or an animal."""
-_DRESSED = (0.4, 0.7)
-"""And for clothes, which the parser takes for skin if they are beige."""
+_GLOVE = (0.8, 0.97)
+"""The same for the parser's clothes and held things, since the scene model takes gloves for hands."""
 _PRESENT = 0.5
 
 
@@ -79,14 +81,13 @@ class LimbTrack:
     def observe(cls, before: LimbTrack | None, image: Plane, scene: SceneMap, parts: Plane) -> LimbTrack:
         """Count a frame, [3, h, w], that the scene model and the parser have seen."""
         mapped = resize_linear(scene.classes[SceneClass.SKIN], image.shape[1:])
-        dressed = ramp(resize_linear(scene.classes[SceneClass.CLOTHES], mapped.shape), *_DRESSED)
-        either = np.maximum(mapped, parts[parser.SKIN] * _rate_possible(scene, mapped.shape)) * (1 - dressed)
+        mapped = mapped * (1 - ramp(parts[parser.CLOTHES] + parts[parser.OBJECT], *_GLOVE))
         skin = ramp(mapped * (1 - parts[_HEAD_PARTS].sum(0)), *_SKIN)
-        others = ramp(cv.dilate(either, square_kernel(1)), *_NO_SKIN)
+        others = ramp(cv.dilate(mapped, square_kernel(1)), *_NO_SKIN)
         bins = _find_bins(image)
         counts = np.array([_count(bins, weights) for weights in (skin, others)])
         if before:
-            counts += _KEPT * before.counts
+            counts += _KEPT * before.counts + _FLOOR
         shares = _measure_shares(counts)
         decoys = cv.dilate(ramp(shares.take(bins), *_DECOY) * others, square_kernel(1))
         return cls(counts, before.shares if before else shares, decoys, parts[parser.SKIN].copy())
@@ -107,7 +108,8 @@ class LimbTrack:
         hints = np.maximum(self.parsed, resize_linear(matte.scene.classes[SceneClass.SKIN], matte.size))
         shares = gaussian_blur(self.shares.take(_find_bins(image)), _GRAIN)
         limbs = ramp(shares + _HINTED * hints, *_ONLY_SKIN)
-        limbs *= (1 - self.decoys) * (1 - matte.hair) * _rate_possible(matte.scene, matte.size)
+        things = matte.scene.classes[SceneClass.THING] + matte.scene.classes[SceneClass.ANIMAL]
+        limbs *= (1 - self.decoys) * (1 - matte.hair) * (1 - ramp(resize_linear(things, matte.size), *_THING))
         if matte.faces is not None:
             limbs *= 1 - ramp(gaussian_blur(matte.faces, _FACE_SIGMA), *_NEAR_FACE)
         people = np.maximum(matte.people, resize_linear(matte.scene.people, matte.size))
@@ -117,26 +119,21 @@ class LimbTrack:
         return replace(matte, subjects=np.maximum(matte.subjects, people), people=people, skin=skin)
 
 
-def _find_bins(image: Plane) -> NDArray[np.int32]:
+def _find_bins(image: Plane) -> NDArray[np.intp]:
     """Each pixel's index in the flattened counts."""
     places = cv.split(cv.transform(cv.merge(list(np.log(image + np.float32(_FLARE)))), _TO_BINS))
-    return np.ravel_multi_index([one.astype(np.int32) for one in places], _BINS, "clip")
+    return np.asarray(np.ravel_multi_index([one.astype(np.int32) for one in places], _BINS, "clip"))
 
 
-def _count(bins: NDArray[np.int32], weights: Plane) -> Plane:
+def _count(bins: NDArray[np.intp], weights: Plane) -> Plane:
     counts = np.bincount(bins.ravel(), weights.ravel(), np.prod(_BINS)).astype(np.float32).reshape(_BINS)
     counts = np.array([gaussian_blur(plane, _SMOOTHING) for plane in counts])
-    return cv.GaussianBlur(counts.reshape(len(counts), -1), (1, 5), 0, sigmaY=_SMOOTHING).reshape(_BINS)
+    across = cv.GaussianBlur(counts.reshape(len(counts), -1), (1, 5), 0, sigmaY=_SMOOTHING)
+    return np.asarray(across.reshape(_BINS))
 
 
 def _measure_shares(counts: Plane) -> Plane:
     return np.asarray(counts[0] / (counts[0] + counts[1] + np.float32(_UNSEEN)))
-
-
-def _rate_possible(scene: SceneMap, size: tuple[int, ...]) -> Plane:
-    """0 on things and animals."""
-    others = scene.classes[SceneClass.THING] + scene.classes[SceneClass.ANIMAL]
-    return np.asarray(1 - ramp(resize_linear(others, size), *_THING))
 
 
 def _find_attached(limbs: Plane, people: Plane) -> Plane:
