@@ -36,9 +36,8 @@ def draw_head(rig: FaceRig, one: BeardedHead, data: Path, is_small: bool) -> Cha
     unit = _SMALL_UNITS[sum(one.head.box) % len(_SMALL_UNITS)] if is_small else _UNIT
     crop = to_uint8(one.head.crop(data, 2 * round(_CROP_UNITS * unit / 2), _CROP_UNITS))
     if is_small:
-        crop = cv2.imdecode(
-            cv2.imencode(".jpg", crop, [cv2.IMWRITE_JPEG_QUALITY, _QUALITY])[1], cv2.IMREAD_COLOR
-        )
+        _, file = cv2.imencode(".jpg", crop, [cv2.IMWRITE_JPEG_QUALITY, _QUALITY])
+        crop = np.asarray(cv2.imdecode(file, cv2.IMREAD_COLOR))
     rig(next(scenes_of([crop])))
     near = (person for person in rig.people.persons if np.hypot(*person.place.centre - 0.5) < _NEAR)
     return next((rig.characters.get(person.track) for person in near if person.track is not None), None)

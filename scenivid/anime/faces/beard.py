@@ -206,7 +206,8 @@ def _cover_moustache(cel: Cel, face: Face, hair: FacialHair, smile: float) -> Ma
     halves = _shape_moustache(face, hair, smile)
     outlines = [between(*half) for half in halves]
     if joined := ramp(hair.joined, *_JOINED):
-        widths = (joined * lerp(*_JOINT_WIDTHS, hair.moustache_thickness)).tolist()
+        thin, thick = _JOINT_WIDTHS
+        widths = (joined * lerp(thin, thick, hair.moustache_thickness)).tolist()
         corners = halves[:, :, 3 * halves.shape[2] // 4].mean(1, keepdims=True)
         outlines += [stroke(curve(path), widths) for path in np.hstack([corners, face.mesh[_TO_BEARD]])]
     return cel.shape(*outlines)

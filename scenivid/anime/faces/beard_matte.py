@@ -87,4 +87,5 @@ def _place_cut(head: Head, labels: LabelMap, cut: str | None) -> Array:
     if cut == "goatee":
         return np.maximum(moustache, place_oval(*_GOATEE))
     edge = mouth[1] + np.interp(abs(grid.points[:1, :, 0] - mouth[0]), *_UPPER_EDGE)
-    return np.maximum(moustache, ramp((grid.points[..., 1] - edge).astype(np.float32), *_SOFT_EDGE))
+    below_edge = ramp((grid.points[..., 1] - edge).astype(np.float32), *_SOFT_EDGE)
+    return np.asarray(np.maximum(moustache, below_edge))
