@@ -9,18 +9,16 @@ labelled area.
 
 from __future__ import annotations
 
-import argparse
 import tomllib
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from itertools import islice
 from pathlib import Path
 
-import av
 import cv2
 import numpy as np
-from programs import HERE
-from skin_paint import is_marked, render_marked
+from faces import read_frames
+from skin_paint import is_marked, parse_arguments, render_marked
 
 from scenivid.imaging.filters import square_kernel
 from scenivid.perception.scene_model import SceneClass, SceneModel, load_scene_model, network_size
@@ -35,18 +33,12 @@ _BLACK = 50
 """The level of red below which a hue is only noise."""
 
 
-def read_frames(video: Path, count: int) -> Iterator[np.ndarray]:
-    with av.open(str(video)) as file:
-        for frame in islice(file.decode(video=0), count):
-            yield frame.to_ndarray(format="rgb24")
-
-
 def measure(
     model: SceneModel, source: Path, result: Path, outlines: Mapping[int, list[np.ndarray]]
 ) -> tuple[float, float]:
     """The unpainted limbs and the false skin of one video. `outlines` has those of some frames."""
     labelled = unpainted = false = 0
-    pairs = zip(*(read_frames(one, max(outlines) + 1) for one in (source, result)), strict=True)
+    pairs = zip(*(islice(read_frames(one), max(outlines) + 1) for one in (source, result)), strict=True)
     for index, (filmed, drawn) in enumerate(pairs):
         if index not in outlines:
             continue
@@ -63,12 +55,7 @@ def measure(
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("data", type=Path)
-    parser.add_argument("--out", type=Path, required=True)
-    parser.add_argument("--tree", type=Path, default=HERE, help="default: this checkout")
-    args = parser.parse_args()
-    args.out.mkdir(parents=True, exist_ok=True)
+    args = parse_arguments(__doc__)
     videos: dict[str, dict[int, list[np.ndarray]]] = defaultdict(lambda: defaultdict(list))
     for limb in tomllib.loads(_LIMBS.read_text("utf-8"))["limbs"]:
         videos[limb["video"]][limb["frame"]].append(np.array(limb["outline"], np.int32).reshape(-1, 2))

@@ -39,13 +39,19 @@ def render_marked(source: Path, result: Path, duration: str, tree: Path) -> None
         stylize("anime", "standard", tree, options).used(source.resolve(), result)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+def parse_arguments(description: str | None) -> argparse.Namespace:
+    """Read the command line, and create the folder of the renders."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--tree", type=Path, default=HERE, help="default: this checkout")
     args = parser.parse_args()
     args.out.mkdir(parents=True, exist_ok=True)
+    return args
+
+
+def main() -> None:
+    args = parse_arguments(__doc__)
     regions = tomllib.loads(_REGIONS.read_text("utf-8"))["regions"]
     pixels = defaultdict(list)
     for region in regions:

@@ -47,13 +47,12 @@ _GOATEE_OUTLINE = (0.6, 1.0, 0.6)
 _GOATEE_SHADE = 0.62  # a factor of its RGB, which is measured with the skin that shows through
 
 # Each half of a moustache, from the middle outwards.
-_TIPS = [[61, 43], [291, 273]]  # those of a wide one lie between these points and the next two
+_TIPS = [[61, 43], [291, 273]]  # those of a wide one lie between these points and `_BESIDE_TIPS`
 _BESIDE_TIPS = [57, 287]
 _TO_BEARD = [[57, 202, 211, 170], [287, 422, 431, 395]]  # where it joins one
 _JOINED = (0.35, 0.65)  # a ramp of `FacialHair.joined`
-_JOINT_WIDTHS = np.array(
-    [(0.05, 0.05, 0.09, 0.1), (0.13, 0.15, 0.2, 0.15)]
-)  # of the thinnest and the thickest
+_JOINT_WIDTHS = np.array([(0.05, 0.05, 0.09, 0.1), (0.13, 0.15, 0.2, 0.15)])
+"""Of the thinnest and of the thickest."""
 _TOP = np.array([(0.35, 0.45, 0.36, 0.32, 0.25), (0.75, 0.95, 0.85, 0.75, 0.6)])[..., None]
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""

@@ -113,8 +113,12 @@ class Opinion:
 
     def find_entered_ground(self, size: tuple[int, ...]) -> Plane:
         """1 where what has entered the frame continues the model's ground, whatever its colour."""
-        inside = displace(np.ones_like(self.things), self.flow, border=cv2.BORDER_CONSTANT)
-        return resize((1 - inside) * (displace(self.odds[0], self.flow) < min(_BELIEF.sky)), size)
+        is_ground = displace(self.odds[0], self.flow) < min(_BELIEF.sky)
+        return resize((1 - self._find_inside()) * is_ground, size)
+
+    def _find_inside(self) -> Plane:
+        """1 where the current frame shows what was within the frame that the model saw."""
+        return displace(np.ones_like(self.things), self.flow, border=cv2.BORDER_CONSTANT)
 
     def _match(self, image: Plane) -> tuple[Plane, Plane, Plane]:
         """Carry the odds to the current image, and refill them by colour where the flow has failed.
@@ -127,8 +131,7 @@ class Opinion:
         expected *= measure_gain(expected.mean(0), image.mean(0))
         planes = lerp(planes, refill(planes, expected, image), find_mismatch(image, expected))
         alike = 1 - find_mismatch(image, planes[-3:])
-        inside = displace(np.ones_like(alike), self.flow, border=cv2.BORDER_CONSTANT)
-        return planes[:-3], alike, alike * inside
+        return planes[:-3], alike, alike * self._find_inside()
 
 
 def consult(opinion: Opinion | None, model: SceneModel, scene: Scene, sky: Plane) -> tuple[Opinion, Plane]:
@@ -146,8 +149,7 @@ def consult(opinion: Opinion | None, model: SceneModel, scene: Scene, sky: Plane
         opinion = _start(_run(model, scene) if maps is None else maps, scene, size)
     allowed, unseen = opinion.allow(scene)
     age_s = abs(float(scene.time_s) - opinion.observed_s)
-    may_be_roof = (sky * allowed * opinion.find_entered_ground(sky.shape)).mean() > _SCHEDULE.entering_area
-    if _is_due(age_s, sky, unseen, allowed) or (may_be_roof and age_s >= _SCHEDULE.entering_interval_s):
+    if _is_due(age_s, sky, unseen, allowed) or _may_be_roof(age_s, sky, allowed, opinion):
         opinion = opinion.update(_run(model, scene), scene)
         allowed, _ = opinion.allow(scene)
     return opinion, allowed
@@ -159,6 +161,12 @@ def _is_due(age_s: float, sky: Plane, unseen: Plane, allowed: Plane) -> bool:
     is_new = (sky * unseen).mean() > _SCHEDULE.unseen_area
     is_disputed = (sky * unseen * (1 - allowed)).mean() > _SCHEDULE.least_area
     return age_s >= (_SCHEDULE.shortest_interval_s if is_new or is_disputed else _SCHEDULE.interval_s)
+
+
+def _may_be_roof(age_s: float, sky: Plane, allowed: Plane, opinion: Opinion) -> bool:
+    if age_s < _SCHEDULE.entering_interval_s:
+        return False
+    return bool((sky * allowed * opinion.find_entered_ground(sky.shape)).mean() > _SCHEDULE.entering_area)
 
 
 def _find_shared(scene: Scene) -> Plane | None:

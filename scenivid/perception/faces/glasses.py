@@ -85,14 +85,17 @@ def rate_opaque(head: Head) -> float:
 
     A clear lens can reflect a window, and shade can hide an eye, but some skin still shows under the lids.
     """
-    points = head.face.mesh[EYE_CORNERS].mean(1)[:, None, None] + _BELOW_EYE[_UNDER_LID_ROWS]
-    unlike = measure_difference(head.at(head.relative, points[head.face.near_side]), _SKIN_RANGE)
+    unlike = measure_difference(head.at(head.relative, _probe_near_eye(head)[_UNDER_LID_ROWS]), _SKIN_RANGE)
     return float(ramp(np.median(unlike), *_OPAQUE) * ramp(head.parsed_eyes.min(), *_HIDDEN_EYES))
+
+
+def _probe_near_eye(head: Head) -> Array:
+    return np.asarray(head.face.mesh[EYE_CORNERS[head.face.near_side]].mean(0) + _BELOW_EYE)
 
 
 def _measure(head: Head) -> Rims:
     roundness, half_rim, rimless, weight = ramp(classify_rims(head), *_DECIDED).tolist()
-    below = head.face.mesh[EYE_CORNERS[head.face.near_side]].mean(0) + _BELOW_EYE
+    below = _probe_near_eye(head)
     covered = ramp(head.probability(GLASSES, below), *_COVERED).mean()
     probes = [head.face.mesh[_NOSE_ROOT] + _ACROSS_BRIDGE]
     if max(half_rim, rimless, rate_opaque(head)) < 0.5:
