@@ -14,7 +14,7 @@ from scenivid.engine.people.face_point import resolve_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.engine.shots.entries import POINT_CHECKS, ShotEntry, read_entries
 from scenivid.errors import ArgumentTypeError, ConfigError
-from scenivid.machine.arguments import check_flag_fields, convert_path_fields, describe_value
+from scenivid.machine.arguments import convert_flag_fields, convert_path_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -58,7 +58,7 @@ class StylizeSettings(SettingsFields):
         for name, check in POINT_CHECKS.items():
             object.__setattr__(self, name, check(getattr(self, name)))
         object.__setattr__(self, "shots", read_entries(self.shots))
-        check_flag_fields(self, SettingsFields)
+        convert_flag_fields(self, SettingsFields)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))

@@ -35,7 +35,7 @@ from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
 from scenivid.evaluation.sync import SyncChecker
 from scenivid.evaluation.warping import Flow, to_flow
-from scenivid.machine.arguments import check_flag_fields, convert_path_fields
+from scenivid.machine.arguments import convert_flag_fields, convert_path_fields
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
@@ -90,7 +90,7 @@ class FlickerSettings:
 
     def __post_init__(self) -> None:
         convert_times(self)
-        check_flag_fields(self, FlickerSettings)
+        convert_flag_fields(self, FlickerSettings)
         convert_path_fields(self, FlickerSettings)
         for name in "max_frames", "long_side":
             if (value := getattr(self, name)) is not None:

@@ -24,7 +24,7 @@ from scenivid.evaluation.networks import (
     try_load,
 )
 from scenivid.evaluation.results import NOT_AVAILABLE, VERSION, Row
-from scenivid.machine.arguments import check_flag_fields
+from scenivid.machine.arguments import convert_flag_fields
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
 from scenivid.similarity.distances import frechet_distance, gaussian_mmd, kernel_distance
@@ -54,7 +54,7 @@ class ImagesSettings:
     """Whether to download published weights that are not cached yet."""
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, ImagesSettings)
+        convert_flag_fields(self, ImagesSettings)
 
 
 @dataclass(frozen=True)

@@ -21,10 +21,12 @@ def check_flags(**flags: object) -> None:
             raise ArgumentTypeError(f"{name} must be a bool, got {describe_value(value)}")
 
 
-def check_flag_fields(settings: object, owner: type[Any]) -> None:
-    """Call `check_flags` for the flags that the dataclass `owner` declares, but not those of a subclass."""
-    names = [item.name for item in fields(owner) if isinstance(item.default, bool)]
-    check_flags(**{name: getattr(settings, name) for name in names})
+def convert_flag_fields(settings: object, owner: type[Any]) -> None:
+    """Check the flags that the frozen dataclass `owner` declares, and store them as bools, as JSON needs."""
+    flags = {one.name: getattr(settings, one.name) for one in fields(owner) if isinstance(one.default, bool)}
+    check_flags(**flags)
+    for name, value in flags.items():
+        object.__setattr__(settings, name, bool(value))
 
 
 def convert_path_fields(settings: object, owner: type[Any]) -> None:

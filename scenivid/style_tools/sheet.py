@@ -17,7 +17,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine import atomic
-from scenivid.machine.arguments import check_collection, check_flag_fields
+from scenivid.machine.arguments import check_collection, convert_flag_fields
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.styles.zoo import entries
 from scenivid.video.frame_clock import FrameClock
@@ -53,7 +53,7 @@ class SheetSettings:
     overwrite: bool = False
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, SheetSettings)
+        convert_flag_fields(self, SheetSettings)
         object.__setattr__(self, "at", convert_time("at", self.at))
         check_collection("styles", self.styles)
         if self.width < 16:

@@ -14,7 +14,7 @@ from typing import Any
 from safetensors import SafetensorError, safe_open
 
 from scenivid.errors import CheckpointError, ConfigError, join_names
-from scenivid.machine.arguments import check_collection, check_flag_fields
+from scenivid.machine.arguments import check_collection, convert_flag_fields
 from scenivid.renamed import rename_keys
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
@@ -72,7 +72,7 @@ class ModelCard:
     """Whether such a model has `--faces anime` by default."""
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, ModelCard)
+        convert_flag_fields(self, ModelCard)
         check_collection("data", self.data)
         object.__setattr__(self, "data", tuple(self.data))
         if self.inference_size is not None and self.inference_size < 64:

@@ -108,6 +108,11 @@ def test_related_types_are_accepted(name, values, expected):
         assert getattr(StylizeSettings(**{name: value}), name) == expected
 
 
+@pytest.mark.parametrize("name", ["overwrite", "resume"])
+def test_a_run_records_a_flag_from_numpy(clip, tmp_path, name):
+    assert scenivid.stylize(clip, tmp_path / "out.mkv", style="none", **{name: np.True_}).frames == FRAMES
+
+
 @pytest.mark.parametrize(
     "settings",
     [

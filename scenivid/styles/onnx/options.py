@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from scenivid.errors import ConfigError
-from scenivid.machine.arguments import check_flag_fields
+from scenivid.machine.arguments import convert_flag_fields
 
 RANGES: Mapping[str, tuple[float, float]] = {"signed": (2.0, -1.0), "unit": (1.0, 0.0), "byte": (255.0, 0.0)}
 """The scale and offset that map [0, 1] to each value range."""
@@ -31,7 +31,7 @@ class OnnxOptions:
     """The range of the output. With "auto", a given `value_range` applies unless the values contradict it."""
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, OnnxOptions)
+        convert_flag_fields(self, OnnxOptions)
         for name, known in (
             ("layout", ("auto", "nchw", "nhwc")),
             ("value_range", ("auto", *RANGES)),

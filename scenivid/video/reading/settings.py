@@ -7,7 +7,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from scenivid.errors import ConfigError
-from scenivid.machine.arguments import check_flag_fields
+from scenivid.machine.arguments import convert_flag_fields
 
 if TYPE_CHECKING:
     from scenivid.video.info import VideoInfo
@@ -44,7 +44,7 @@ class ReadSettings:
     """Readings that 'auto' takes without comparing images: the first that the names allow, if any."""
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, ReadSettings)
+        convert_flag_fields(self, ReadSettings)
         if self.max_pixels < 1:
             raise ConfigError(f"max_pixels must be at least 1, got {self.max_pixels}")
         if self.deinterlace not in DEINTERLACE:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
-from scenivid.machine.arguments import check_flag_fields
+from scenivid.machine.arguments import convert_flag_fields
 from scenivid.machine.filenames import file_suffix
 from scenivid.notes import Note
 from scenivid.video.formats import ANIMATED_CODECS, AUDIO_MODES, STILL_SUFFIXES, codec_for, container_for
@@ -62,7 +62,7 @@ class WriterSettings:
     """Copy the source's cover and other embedded images, which show it as it was filmed."""
 
     def __post_init__(self) -> None:
-        check_flag_fields(self, WriterSettings)
+        convert_flag_fields(self, WriterSettings)
 
 
 def open_writer(
