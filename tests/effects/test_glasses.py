@@ -12,6 +12,7 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.imaging.geometry import ellipse, map_points
 from scenivid.perception.faces import accessories
 from scenivid.perception.faces.eyewear import Eyewear, KnownGlasses
+from scenivid.perception.faces.glasses import _find_rim_colour
 
 LARGE = Actor(y=70, unit=55, wears="glasses")
 
@@ -90,6 +91,14 @@ def test_a_frame_has_its_filmed_hue(studio, monkeypatch, colour):
     rig, _ = draw(studio, replace(LARGE, wears=""), retouch=add_frame)
     drawn = rig.characters[0].matte.glasses.colour * LARGE.skin
     assert drawn.argmax() == np.argmax(colour) and drawn.max() > 2 * np.median(drawn)
+
+
+def test_a_glint_does_not_make_a_black_frame_pale():
+    colours = np.ones((23, 5, 3), np.float32)
+    colours[8], colours[9:12] = 2.5, 0.2  # a highlight is many times as bright as dark skin
+    assert _find_rim_colour(colours) == pytest.approx(0.2)
+    colours[9:12] = 0.8  # the shadow of a pale frame
+    assert _find_rim_colour(colours) == pytest.approx(2.5)
 
 
 def find_blue(studio, rims, actor=LARGE):

@@ -114,7 +114,8 @@ def _measure(head: Head) -> Rims:
 def _find_rim_colour(colours: Array) -> Array:
     """What stands out in columns of colours that each cross a rim, [h, w, 3]. It may be dark or pale."""
     skin = np.median([colours[0], colours[-1], np.ones_like(colours[0])], 0)
-    contrast = np.linalg.norm(colours - skin, axis=2)
+    # Michelson's contrast. By the plain difference, a glint on dark skin would outweigh a black rim.
+    contrast = np.linalg.norm((colours - skin) / (colours + skin + 1e-3), axis=2)
     picks = colours[contrast.argmax(0), range(colours.shape[1])]
     levels = picks @ LUMA
     middle = np.median(levels)
